@@ -99,7 +99,7 @@ struct BlobStore::Parts {
   // The largest Put that has found no space. While it would not fit, the disk counts as full.
   std::atomic<uint64_t> refused_bytes = kChunkBytesMax;
   std::atomic<uint64_t> doubts = 0;  // how often a file was rescued since CheckAll has ended
-  // What was rescued since RescueFiles last ran: anything, the ledgers, the places of chunks.
+  // What was rescued since RescueFiles last ran: anything, the ledgers, the locations of chunks.
   std::atomic<bool> rescued = false, ledgers_rescued = false, index_rescued = false;
   std::atomic<int64_t> replace_at_ms = 0;
   bool new_index = false;
@@ -301,8 +301,8 @@ Status BlobStore::PutHashed(const std::string& log, std::span<const HashedChunk>
   uint64_t bytes = 0;
   for (const HashedChunk& chunk : chunks) {
     if (ids.erase({log, chunk.digest}) == 0) continue;
-    ASSIGN_OR_RETURN(const auto place, parts_->index->Find({log, chunk.digest}));
-    if (place) continue;
+    ASSIGN_OR_RETURN(const auto location, parts_->index->Find({log, chunk.digest}));
+    if (location) continue;
     written.push_back({chunk.digest, chunk.bytes, std::nullopt});
     digests.push_back(chunk.digest);
     bytes += chunk.bytes.size();
@@ -328,12 +328,13 @@ Result<std::string> BlobStore::Get(const std::string& log, const Digest& digest,
 }
 
 Result<std::string> BlobStore::GetUnchecked(const std::string& log, const Digest& digest) {
-  const Result<std::optional<ChunkPlace>> found = parts_->index->Find({log, digest});
-  if (const ChunkPlace place = found.ok() ? found->value_or(ChunkPlace()) : ChunkPlace();
-      place.pack != 0) {
-    Result<std::string> read =
-        parts_->packs->Read({log, place.pack}, place.offset, place.size, PackRead::kCached);
-    if (read.ok() && read->size() == place.size) return read;
+  const Result<std::optional<ChunkLocation>> found = parts_->index->Find({log, digest});
+  if (const ChunkLocation location =
+          found.ok() ? found->value_or(ChunkLocation()) : ChunkLocation();
+      location.pack != 0) {
+    Result<std::string> read = parts_->packs->Read({log, location.pack}, location.offset,
+                                                   location.size, PackRead::kCached);
+    if (read.ok() && read->size() == location.size) return read;
   }
   return Get(log, digest);
 }
@@ -344,8 +345,8 @@ Result<std::vector<Digest>> BlobStore::Missing(const std::string& log,
   std::set<Digest> seen;
   for (const Digest& digest : digests) {
     if (!seen.insert(digest).second) continue;
-    ASSIGN_OR_RETURN(const auto place, parts_->index->Find({log, digest}));
-    if (!place) missing.push_back(digest);
+    ASSIGN_OR_RETURN(const auto location, parts_->index->Find({log, digest}));
+    if (!location) missing.push_back(digest);
   }
   return missing;
 }
@@ -423,7 +424,7 @@ Status BlobStore::EndDoubts(const std::function<bool()>& go_on) {
   lock.Unlock();
   if (suspects.empty()) return {};
   const auto is_suspect = [&suspects](const HeldChunk& chunk) {
-    return suspects.contains({chunk.id.log, chunk.place.pack});
+    return suspects.contains({chunk.id.log, chunk.location.pack});
   };
   RETURN_IF_ERROR(parts_->checks->CheckEach({}, is_suspect, go_on));
   lock.Lock();

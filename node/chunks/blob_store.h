@@ -184,8 +184,8 @@ class BlobStore {
   Status CheckAll(const std::function<bool()>& go_on);
   // Like CheckAll, but reads only what is in doubt.
   Status EndDoubts(const std::function<bool()>& go_on);
-  // Reads the chunks after the place `*after`, about `bytes_max` of them, and moves the place on.
-  // The place is empty at the beginning and at the end. Returns the bytes that were read.
+  // Reads the chunks after the cursor `*after`, about `bytes_max` of them, and advances it.
+  // The cursor is empty at the beginning and at the end. Returns the bytes that were read.
   Result<size_t> CheckSome(std::string* after, size_t bytes_max);
   // The chunks that were set aside as damaged, and have not come again. This survives a restart.
   std::set<blob::ChunkId> Damaged() const;

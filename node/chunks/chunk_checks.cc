@@ -19,9 +19,9 @@ constexpr size_t kDamagesMax = 65'536;
 constexpr size_t kSeekBytes = 16'384;  // a smaller read takes as long
 constexpr size_t kIndexEntryBytes = 64;
 
-// The places of CheckSome. A place among the old chunks is a chunk's key, which never begins so.
+// The cursors of CheckSome. One among the old chunks is a chunk's key, which never begins so.
 constexpr char kAmongPacks = '\0';
-std::string PlaceInPack(const PackId& pack, uint64_t offset) {
+std::string CursorInPack(const PackId& pack, uint64_t offset) {
   return keys::WithNumber(keys::WithNumber(kAmongPacks + keys::LogPrefix(pack.log), pack.number),
                           offset);
 }
@@ -55,8 +55,8 @@ Status ChunkChecks::Load() {
     if (aside.key().size() != 1 + log.size() + sizeof(Digest)) continue;
     const ChunkId chunk{log, DigestFromBytes(aside.key().substr(1 + log.size()))};
     const MutexLock lock(&mutex_);  // so that NoteRepaired comes afterwards, if it is just stored
-    ASSIGN_OR_RETURN(const auto place, index_->Find(chunk));
-    if (!place) damaged_.insert(chunk);
+    ASSIGN_OR_RETURN(const auto location, index_->Find(chunk));
+    if (!location) damaged_.insert(chunk);
   }
   aside_ = count;
   // The node keeps damaged chunks only for people to examine. It can start without reading them.
@@ -68,12 +68,13 @@ Status ChunkChecks::Load() {
 
 Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* content) const {
   content->clear();
-  const Result<std::optional<ChunkPlace>> found = index_->Find(chunk);
+  const Result<std::optional<ChunkLocation>> found = index_->Find(chunk);
   if (!found.ok()) return found.status().Prepend(Msg("look up {}", {ChunkName(chunk)}));
-  const ChunkPlace place = found->value_or(ChunkPlace());
-  if (place.pack == 0) return ReadOld(chunk, found->has_value(), content);
-  const PackId pack{chunk.log, place.pack};
-  Result<std::string> read = pack::ReadAllThatIsLeft(packs_, pack, place.offset, place.size, how);
+  const ChunkLocation location = found->value_or(ChunkLocation());
+  if (location.pack == 0) return ReadOld(chunk, found->has_value(), content);
+  const PackId pack{chunk.log, location.pack};
+  Result<std::string> read =
+      pack::ReadAllThatIsLeft(packs_, pack, location.offset, location.size, how);
   if (read.status().code() == Code::kNotFound) {
     // A damaged table may have lost the news that the chunk went back into a blob file.
     if (ReadOld(chunk, /*listed=*/false, content).ok()) return {};
@@ -83,7 +84,7 @@ Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* conten
   *content = *std::move(read);
   if (Sha256({*content}) == chunk.digest) return {};
   const MsgPattern what =
-      content->size() < place.size
+      content->size() < location.size
           ? MsgPattern("{} is truncated: the file ends too early: {}")
           : MsgPattern("{} is altered: its content does not match its name, in {}");
   return {Code::kCorrupt, Msg(what, {ChunkName(chunk), PackPath(pack)})};
@@ -133,7 +134,7 @@ Status ChunkChecks::SetAside(const ChunkId& chunk, PackRead how, std::string* co
   Status status = Read(chunk, how, content);
   // Behind a table that is still damaged, the chunk may be sound, and the last copy.
   if (status.code() != Code::kCorrupt || !TableNamedIn(status.message()).empty()) return status;
-  ASSIGN_OR_RETURN(const auto place, index_->Find(chunk));
+  ASSIGN_OR_RETURN(const auto location, index_->Find(chunk));
   if (content->empty()) *content = status.message();  // there is nothing else to keep
   RocksDatabase& db = index_->db();
   const std::string key = ChunkKey(chunk);
@@ -147,8 +148,8 @@ Status ChunkChecks::SetAside(const ChunkId& chunk, PackRead how, std::string* co
     damaged_.insert(chunk);
     if (damages_.size() < kDamagesMax) damages_[chunk] = status.message();
   }
-  if (place) index_->MarkDamaged({chunk.log, place->pack});
-  index_->Change(chunk, place, std::nullopt);
+  if (location) index_->MarkDamaged({chunk.log, location->pack});
+  index_->Change(chunk, location, std::nullopt);
   RETURN_IF_ERROR(index_->Save());
   if (before.ok() && !*before) ++aside_;
   ++failed_checks_;
@@ -181,10 +182,10 @@ Result<size_t> ChunkChecks::CheckOldChunks(std::string* after, size_t bytes_max)
   bool ended = true;
   const auto check = [&](const HeldChunk& chunk) {
     ended = bytes < bytes_max;
-    if (ended && chunk.place.pack == 0) {
+    if (ended && chunk.location.pack == 0) {
       const Status status = Get(chunk.id, PackRead::kFresh).status();
       if (!ConcernsOneChunk(status)) trouble = status;
-      bytes += std::max<size_t>(chunk.place.size, kSeekBytes);
+      bytes += std::max<size_t>(chunk.location.size, kSeekBytes);
     }
     if (!ended || !trouble.ok()) return false;
     bytes += kIndexEntryBytes;
@@ -219,13 +220,13 @@ Result<uint64_t> ChunkChecks::CheckPiece(const IndexedPack& pack, uint64_t at) {
     if (!packs_->has_remote()) return piece->next;
     if (at == 0) scrubbed_.clear();
     scrubbed_.insert(scrubbed_.end(), piece->entries.begin(), piece->entries.end());
-    scrubbed_to_ = PlaceInPack(pack.id, piece->next);
+    scrubbed_to_ = CursorInPack(pack.id, piece->next);
     if (piece->next < pack.bytes || CheckTable(pack, scrubbed_)) return piece->next;
   }
   if (piece.status().code() != Code::kNotFound) RETURN_IF_ERROR(piece.status());
   RETURN_IF_ERROR(CheckEach(
       keys::LogPrefix(pack.id.log),
-      [&pack](const HeldChunk& chunk) { return chunk.place.pack == pack.id.number; },
+      [&pack](const HeldChunk& chunk) { return chunk.location.pack == pack.id.number; },
       [] { return true; }));
   // The flaw may be between the chunks, or the pack may have been deleted on purpose.
   const auto kept = index_->KeepLog(pack.id.log);
@@ -243,9 +244,9 @@ Result<size_t> ChunkChecks::CheckSome(std::string* after, size_t bytes_max) {
     ASSIGN_OR_RETURN(bytes, CheckOldChunks(after, bytes_max));
   }
   while (after->starts_with(kAmongPacks) && bytes < bytes_max) {
-    keys::Parser place(std::string_view(*after).substr(1));
-    const PackId from{place.Log(), place.Number()};
-    const uint64_t offset = place.Number();
+    keys::Parser cursor(std::string_view(*after).substr(1));
+    const PackId from{cursor.Log(), cursor.Number()};
+    const uint64_t offset = cursor.Number();
     const std::optional<IndexedPack> pack = index_->PackFrom(from);
     if (!pack) {
       after->clear();
@@ -258,8 +259,8 @@ Result<size_t> ChunkChecks::CheckSome(std::string* after, size_t bytes_max) {
       ASSIGN_OR_RETURN(next, CheckPiece(*pack, at));
       bytes += std::max<size_t>(next - at, kSeekBytes);
     }
-    *after = next < pack->bytes ? PlaceInPack(pack->id, next)
-                                : PlaceInPack({pack->id.log, pack->id.number + 1}, 0);
+    *after = next < pack->bytes ? CursorInPack(pack->id, next)
+                                : CursorInPack({pack->id.log, pack->id.number + 1}, 0);
   }
   return bytes;
 }

@@ -77,7 +77,7 @@ class ChunkChecks {
   std::atomic<uint64_t> failed_checks_ = 0;
 
   Mutex scrubbing_;  // held during CheckSome; taken first
-  // The place that CheckSome has reached, and the entries of its pack before that place.
+  // The cursor that CheckSome has reached, and the entries of its pack before it.
   std::string scrubbed_to_ GUARDED_BY(scrubbing_);
   std::vector<pack::Entry> scrubbed_ GUARDED_BY(scrubbing_);
 

@@ -28,29 +28,29 @@ Status MalformedIndexEntry() {
   return {Code::kCorrupt, Msg("an entry of the index of chunks is malformed"), kChunksDamagedHint};
 }
 
-std::string EncodePlace(const ChunkPlace& place) {
-  std::string size = keys::WithNumber({}, place.size);
-  if (place.pack == 0) return size;
-  return keys::WithNumber(keys::WithNumber(std::move(size), place.pack), place.offset);
+std::string EncodeChunkLocation(const ChunkLocation& location) {
+  std::string size = keys::WithNumber({}, location.size);
+  if (location.pack == 0) return size;
+  return keys::WithNumber(keys::WithNumber(std::move(size), location.pack), location.offset);
 }
 
-Result<ChunkPlace> DecodePlace(std::string_view bytes) {
+Result<ChunkLocation> DecodeChunkLocation(std::string_view bytes) {
   keys::Parser in(bytes);
-  ChunkPlace place{.size = in.Number()};
+  ChunkLocation location{.size = in.Number()};
   if (!in.AtEnd()) {
-    place.pack = in.Number();
-    place.offset = in.Number();
+    location.pack = in.Number();
+    location.offset = in.Number();
   }
-  if (!in.AtEnd() || place.size > kChunkBytesMax) return MalformedIndexEntry();
-  return place;
+  if (!in.AtEnd() || location.size > kChunkBytesMax) return MalformedIndexEntry();
+  return location;
 }
 
 Result<HeldChunk> HeldChunkAt(const PrefixScan& scan) {
   std::string log = keys::Parser(scan.key()).Log();
   const size_t prefix = 1 + log.size();
   if (log.empty() || scan.key().size() != prefix + sizeof(Digest)) return MalformedIndexEntry();
-  ASSIGN_OR_RETURN(const ChunkPlace place, DecodePlace(scan.value()));
-  return HeldChunk{{std::move(log), DigestFromBytes(scan.key().substr(prefix))}, place};
+  ASSIGN_OR_RETURN(const ChunkLocation location, DecodeChunkLocation(scan.value()));
+  return HeldChunk{{std::move(log), DigestFromBytes(scan.key().substr(prefix))}, location};
 }
 
 }  // namespace
@@ -116,8 +116,8 @@ Status ChunkIndex::ReadAll() {
     ASSIGN_OR_RETURN(const HeldChunk chunk, HeldChunkAt(chunks));
     HeldChunks& log = counts[chunk.id.log];
     ++log.chunks;
-    log.bytes += chunk.place.size;
-    has_old = has_old || chunk.place.pack == 0;
+    log.bytes += chunk.location.size;
+    has_old = has_old || chunk.location.pack == 0;
   }
   RETURN_IF_ERROR(chunks.status());
   counts_ = std::move(counts);
@@ -190,17 +190,17 @@ ChunkIndex::Reservation ChunkIndex::ReserveLog(const std::string& log) {
 
 // ---- Chunks ------------------------------------------------------------------------------------
 
-Result<std::optional<ChunkPlace>> ChunkIndex::Find(const ChunkId& chunk) const {
+Result<std::optional<ChunkLocation>> ChunkIndex::Find(const ChunkId& chunk) const {
   {
     const MutexLock lock(&mutex_);
     if (const auto found = unsaved_.find(chunk); found != unsaved_.end()) {
-      return found->second.place;
+      return found->second.location;
     }
   }
   ASSIGN_OR_RETURN(const auto value, db_->Get(Family::kChunkSizes, ChunkKey(chunk)));
-  if (!value) return std::optional<ChunkPlace>();
-  ASSIGN_OR_RETURN(const ChunkPlace place, DecodePlace(*value));
-  return std::optional(place);
+  if (!value) return std::optional<ChunkLocation>();
+  ASSIGN_OR_RETURN(const ChunkLocation location, DecodeChunkLocation(*value));
+  return std::optional(location);
 }
 
 Status ChunkIndex::Scan(const std::string& prefix, const std::string& after,
@@ -214,8 +214,8 @@ Status ChunkIndex::Scan(const std::string& prefix, const std::string& after,
   return scan.status();
 }
 
-void ChunkIndex::Change(const ChunkId& chunk, const std::optional<ChunkPlace>& before,
-                        const std::optional<ChunkPlace>& after) {
+void ChunkIndex::Change(const ChunkId& chunk, const std::optional<ChunkLocation>& before,
+                        const std::optional<ChunkLocation>& after) {
   if (before == after) return;
   const std::string key = ChunkKey(chunk);
   const MutexLock lock(&mutex_);
@@ -229,7 +229,7 @@ void ChunkIndex::Change(const ChunkId& chunk, const std::optional<ChunkPlace>& b
   if (after) {
     ++count.chunks;
     count.bytes += after->size;
-    batch_.Put(db_->family(Family::kChunkSizes), key, EncodePlace(*after));
+    batch_.Put(db_->family(Family::kChunkSizes), key, EncodeChunkLocation(*after));
   } else {
     batch_.Delete(db_->family(Family::kChunkSizes), key);
   }

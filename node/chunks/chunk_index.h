@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// chunk_index.h — the index of a node's chunks and their places. It also lists the packs. All
+// chunk_index.h — the index of a node's chunks and their locations. It also lists the packs. All
 // writes to the database of chunks pass through it. docs/internals/formats.md lists the keys.
 //
 // A change counts at once, but is durable only after the next Save. Changes become durable in their
@@ -46,16 +46,16 @@ std::string UnnamedPrefix(const std::string& log);
 std::string UnnamedKey(const blob::ChunkId& chunk);
 std::string ClaimKey(const blob::ChunkId& chunk);  // it follows the UnnamedKey
 
-struct ChunkPlace {
+struct ChunkLocation {
   uint64_t size = 0;
   uint64_t pack = 0;    // 0: the content is in family kChunks, which means in a blob file
   uint64_t offset = 0;  // where the content begins in its pack
-  bool operator==(const ChunkPlace&) const = default;
+  bool operator==(const ChunkLocation&) const = default;
 };
 
 struct HeldChunk {
   blob::ChunkId id;
-  ChunkPlace place;
+  ChunkLocation location;
 };
 
 struct IndexedPack {
@@ -88,15 +88,15 @@ class ChunkIndex {
 
   // ---- Chunks ----
 
-  Result<std::optional<ChunkPlace>> Find(const blob::ChunkId& chunk) const;
+  Result<std::optional<ChunkLocation>> Find(const blob::ChunkId& chunk) const;
   // Saves, and then visits the chunks whose keys have this prefix and come after the key `after`,
   // until `visit` returns false.
   Status Scan(const std::string& prefix, const std::string& after,
               const std::function<bool(const HeldChunk&)>& visit);
-  // Gives a chunk another place, or none. `before` is what Find has returned. The old content is
+  // Gives a chunk another location, or none. `before` is what Find has returned. The old content is
   // deleted, or its pack becomes wasteful.
-  void Change(const blob::ChunkId& chunk, const std::optional<ChunkPlace>& before,
-              const std::optional<ChunkPlace>& after);
+  void Change(const blob::ChunkId& chunk, const std::optional<ChunkLocation>& before,
+              const std::optional<ChunkLocation>& after);
   Result<std::optional<ChunkMark>> MarkOf(const blob::ChunkId& chunk) const;
   void SetMark(const blob::ChunkId& chunk, const std::optional<ChunkMark>& mark);
   // Gives a chunk that is stored now its mark. Without `fresh`, nobody has asked for it.
@@ -139,7 +139,7 @@ class ChunkIndex {
 
  private:
   struct Unsaved {
-    std::optional<ChunkPlace> place;
+    std::optional<ChunkLocation> location;
     uint64_t save = 0;  // the number of the Save that will write it
   };
   struct UnsavedMark {

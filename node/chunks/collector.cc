@@ -66,8 +66,8 @@ class ChunkCollector::Shelf final : public ChunkShelf {
     return index_.MarkOf({log_, chunk});
   }
   Result<bool> IsHeld(const Digest& chunk) override {
-    ASSIGN_OR_RETURN(const auto place, index_.Find({log_, chunk}));
-    return place.has_value();
+    ASSIGN_OR_RETURN(const auto location, index_.Find({log_, chunk}));
+    return location.has_value();
   }
   Result<bool> IsNamed(const Digest& chunk) override {
     ASSIGN_OR_RETURN(const auto documents,
@@ -81,10 +81,10 @@ class ChunkCollector::Shelf final : public ChunkShelf {
 
   Status Erase(const Digest& chunk) override {
     const ChunkId id{log_, chunk};
-    ASSIGN_OR_RETURN(const auto place, index_.Find(id));
-    index_.Change(id, place, std::nullopt);
+    ASSIGN_OR_RETURN(const auto location, index_.Find(id));
+    index_.Change(id, location, std::nullopt);
     changed_ = true;
-    had_old_ = had_old_ || (place && place->pack == 0);
+    had_old_ = had_old_ || (location && location->pack == 0);
     gone_.push_back(chunk);
     // If it was set aside as damaged, nobody will fetch it again.
     checks_.NoteRepaired(log_, std::span(&chunk, 1));
@@ -269,9 +269,9 @@ Status ChunkCollector::ReplaceSomePacks() {
   }
   std::vector<HeldChunk> chunks;
   RETURN_IF_ERROR(index.Scan(keys::LogPrefix(log), {}, [&](const HeldChunk& chunk) {
-    const bool is_wasteful = unused.erase(chunk.place.pack) > 0;
-    if (is_wasteful && packs.size() < kReplacedTogether) packs.insert(chunk.place.pack);
-    const bool moves = packs.contains(chunk.place.pack) && chunks.size() < kMovedChunksMax;
+    const bool is_wasteful = unused.erase(chunk.location.pack) > 0;
+    if (is_wasteful && packs.size() < kReplacedTogether) packs.insert(chunk.location.pack);
+    const bool moves = packs.contains(chunk.location.pack) && chunks.size() < kMovedChunksMax;
     if (moves) chunks.push_back(chunk);
     return true;
   }));
@@ -293,10 +293,10 @@ Result<uint64_t> ChunkCollector::MoveOldChunks(size_t bytes_max) {
   std::vector<HeldChunk> chunks;
   uint64_t bytes = 0;
   const auto take = [&](const HeldChunk& chunk) {
-    if (chunk.place.pack != 0) return true;
+    if (chunk.location.pack != 0) return true;
     if (!chunks.empty() && chunks.front().id.log != chunk.id.log) return false;
     chunks.push_back(chunk);
-    bytes += chunk.place.size;
+    bytes += chunk.location.size;
     return bytes < bytes_max && chunks.size() < kMovedChunksMax;
   };
   if (index.has_old_chunks()) RETURN_IF_ERROR(index.Scan({}, moved_to_, take));
@@ -318,12 +318,12 @@ Result<uint64_t> ChunkCollector::MoveOldChunks(size_t bytes_max) {
 
 Status ChunkCollector::Move(std::vector<HeldChunk> chunks) {
   std::ranges::sort(chunks, {}, [](const HeldChunk& chunk) {
-    return std::pair(chunk.place.pack, chunk.place.offset);
+    return std::pair(chunk.location.pack, chunk.location.offset);
   });
   for (std::span<const HeldChunk> left = chunks; !left.empty();) {
     size_t count = 0;
     uint64_t bytes = 0;
-    while (count < left.size() && bytes < kMoveGroupBytes) bytes += left[count++].place.size;
+    while (count < left.size() && bytes < kMoveGroupBytes) bytes += left[count++].location.size;
     RETURN_IF_ERROR(parts_.check_space(bytes));
     RETURN_IF_ERROR(MoveGroup(left.first(count)));
     left = left.subspan(count);
@@ -345,12 +345,12 @@ Status ChunkCollector::MoveGroup(std::span<const HeldChunk> chunks) {
   std::vector<PackWriter::Chunk> moved;
   for (size_t i = 0; i < chunks.size(); ++i) {
     // It may have been set aside, collected or removed since the index was read.
-    ASSIGN_OR_RETURN(const auto place, parts_.index->Find(chunks[i].id));
-    if (place != chunks[i].place) continue;
+    ASSIGN_OR_RETURN(const auto location, parts_.index->Find(chunks[i].id));
+    if (location != chunks[i].location) continue;
     if (contents[i].empty()) {
       return {Code::kUnavailable, Msg("chunk {} cannot be read now", {ToHex(chunks[i].id.digest)})};
     }
-    moved.push_back({chunks[i].id.digest, contents[i], place});
+    moved.push_back({chunks[i].id.digest, contents[i], location});
   }
   return moved.empty() ? Status() : parts_.writer->Write(chunks.front().id.log, moved);
 }

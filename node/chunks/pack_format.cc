@@ -11,8 +11,8 @@ namespace {
 constexpr std::string_view kPackMagic = "kembar pack ";
 constexpr std::string_view kPackVersion = "1\n";
 constexpr std::string_view kTableMagic = "kembar toc 1\n";
-constexpr std::string_view kEntryMark = "CHNK";
-constexpr size_t kEntryHeaderBytes = kEntryMark.size() + 4 + 8 + sizeof(Digest);
+constexpr std::string_view kEntryMagic = "CHNK";
+constexpr size_t kEntryHeaderBytes = kEntryMagic.size() + 4 + 8 + sizeof(Digest);
 constexpr size_t kSalvageBytes = size_t{16} << 10;
 
 enum class EntryState : uint8_t { kSound, kUnfinished, kBad };
@@ -20,7 +20,7 @@ enum class EntryState : uint8_t { kSound, kUnfinished, kBad };
 EntryState ParseEntry(uint64_t at, std::string_view bytes, Entry* entry) {
   if (bytes.size() < kEntryHeaderBytes) return EntryState::kUnfinished;
   ByteReader in(bytes);
-  if (in.Raw(kEntryMark.size()) != kEntryMark) return EntryState::kBad;
+  if (in.Raw(kEntryMagic.size()) != kEntryMagic) return EntryState::kBad;
   entry->size = in.U32();
   if (in.U64() != at || entry->size == 0 || entry->size > kChunkBytesMax) return EntryState::kBad;
   entry->digest = DigestFromBytes(in.Raw(sizeof(Digest)));
@@ -45,7 +45,7 @@ std::string Header(const PackId& pack) {
 std::string EntryHeader(uint64_t at, const Digest& digest, size_t size) {
   std::string header;
   ByteWriter out(&header);
-  out.Raw(kEntryMark);
+  out.Raw(kEntryMagic);
   out.U32(static_cast<uint32_t>(size));
   out.U64(at);
   out.Raw(AsBytes(digest));
@@ -69,10 +69,10 @@ Piece Parse(const PackId& pack, uint64_t at, std::string_view bytes, bool last) 
       done += kEntryHeaderBytes + entry.size;
       continue;
     }
-    // The size may be the damaged part, so the next entry is searched. Its mark may be cut in two.
+    // The size may be the damaged part, so the next entry is searched. Its magic may be cut in two.
     piece.flawed = true;
-    const size_t unsure = last ? 0 : kEntryMark.size() - 1;
-    done = std::min(bytes.find(kEntryMark, done + 1), bytes.size() - unsure);
+    const size_t unsure = last ? 0 : kEntryMagic.size() - 1;
+    done = std::min(bytes.find(kEntryMagic, done + 1), bytes.size() - unsure);
   }
   piece.next = at + done;
   return piece;

@@ -111,7 +111,7 @@ void PackRecovery::Forget(const std::string& log) {
   std::erase_if(unread_, [&log](const auto& entry) { return entry.first.log == log; });
 }
 
-// A pack that goes to the remote place meanwhile is in one of the lists, because the local one
+// A pack that goes to remote storage meanwhile is in one of the lists, because the local one
 // comes first. Open packs belong to the writer, unless the index has lost entries.
 Status PackRecovery::List() {
   MutexLock lock(&mutex_);
@@ -251,10 +251,10 @@ Status PackRecovery::Adopt(const PackId& pack, const pack::Piece& piece, const U
   Status status;
   for (const pack::Entry& entry : piece.entries) {
     const blob::ChunkId chunk{pack.log, entry.digest};
-    const Result<std::optional<ChunkPlace>> before = index_->Find(chunk);
+    const Result<std::optional<ChunkLocation>> before = index_->Find(chunk);
     if (status = before.status(); !status.ok()) break;
-    const ChunkPlace place{entry.size, pack.number, entry.offset};
-    if (unread.by_table && *before && **before != place) {
+    const ChunkLocation location{entry.size, pack.number, entry.offset};
+    if (unread.by_table && *before && **before != location) {
       // The other copy will be deleted, so this one must be sound.
       const Result<bool> sound = IsSound(pack, entry);
       if (status = sound.status(); !status.ok()) break;
@@ -265,7 +265,7 @@ Status PackRecovery::Adopt(const PackId& pack, const pack::Piece& piece, const U
     }
     if (!*before) fresh.push_back(entry.digest);
     if (!*before && unread.after_crash) index_->MarkUnnamed(chunk);
-    index_->Change(chunk, *before, place);
+    index_->Change(chunk, *before, location);
   }
   if (!fresh.empty()) found_(pack.log, fresh);
   RETURN_IF_ERROR(status);

@@ -6,8 +6,8 @@
 // long, so Run does it while the node works. It finishes one log after the other, the smallest
 // first. Of a remote pack it reads only the table of contents, if that is sound.
 //
-// A chunk that was just read and checked is the best copy. So it replaces the place that the index
-// has for it, which may be in a pack that is gone. A table alone replaces no place.
+// A chunk that was just read and checked is the best copy. So it replaces the location that the
+// index has for it, which may be in a pack that is gone. A table alone replaces no location.
 //
 // Thread-safety: Start first; then every method from any thread.
 #pragma once

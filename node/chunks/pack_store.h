@@ -6,7 +6,7 @@
 // names and decides when a pack is sealed or deleted. The owner writes the contents first and the
 // index second, and seals a pack only when the index of all its chunks is durable.
 //
-// Open packs are always on this machine. A store may move sealed packs to a *remote* place.
+// Open packs are always on this machine. A store may move sealed packs to *remote* storage.
 // kUnavailable from any method means "not now": it is never a sign of damage, and changes nothing.
 // tests/unit/node/chunks/pack_store_suite.h has the tests that every implementation must pass.
 //
@@ -76,7 +76,7 @@ class PackStore {
 
   // Whether a sealed pack may exist although ListLocal does not name it.
   virtual bool has_remote() const { return false; }
-  // The packs at the remote place, in any order. The owner asks only when it has no index.
+  // The packs in remote storage, in any order. The owner asks only when it has no index.
   virtual Result<std::vector<PackInfo>> ListRemote() { return std::vector<PackInfo>(); }
   // A remote pack has a table of contents (pack_format.h), which is deleted with it. This reads the
   // table of a pack with `pack_bytes`. kPrecondition: the pack is not remote, so it needs none.

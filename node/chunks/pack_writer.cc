@@ -103,19 +103,19 @@ Status PackWriter::Append(const std::string& log, const std::vector<Job*>& jobs,
     end += part.size();
   };
   if (end == 0) add(headers.emplace_back(pack::Header(pack)));
-  std::vector<std::pair<const Chunk*, ChunkPlace>> placed;
+  std::vector<std::pair<const Chunk*, ChunkLocation>> located;
   for (const Job* job : jobs) {
     for (const Chunk& chunk : job->chunks) {
       add(headers.emplace_back(pack::EntryHeader(end, chunk.digest, chunk.bytes.size())));
-      placed.emplace_back(&chunk, ChunkPlace{chunk.bytes.size(), pack.number, end});
+      located.emplace_back(&chunk, ChunkLocation{chunk.bytes.size(), pack.number, end});
       add(chunk.bytes);
     }
   }
   RETURN_IF_ERROR(packs_->Append(pack, open->bytes, parts));
   *open = {pack.number, end};
-  for (const auto& [chunk, place] : placed) {
+  for (const auto& [chunk, location] : located) {
     if (!chunk->before) index_->MarkUnnamed({log, chunk->digest}, chunk->mark);
-    index_->Change({log, chunk->digest}, chunk->before, place);
+    index_->Change({log, chunk->digest}, chunk->before, location);
   }
   index_->Cover(pack, end);
   return {};

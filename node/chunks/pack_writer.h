@@ -28,7 +28,7 @@ class PackWriter {
   struct Chunk {
     Digest digest{};
     std::string_view bytes;
-    std::optional<ChunkPlace> before;              // where it is held until now; none: it is new
+    std::optional<ChunkLocation> before;           // where it is held until now; none: it is new
     std::optional<ChunkMark> mark = std::nullopt;  // for ChunkIndex::MarkUnnamed
   };
 

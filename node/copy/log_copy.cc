@@ -27,7 +27,7 @@ constexpr MsgPattern kDamagedHint("export the log into an empty directory");
 constexpr uint64_t kCopyFormat = 2;
 
 // No frame begins with this byte.
-constexpr char kGapMark = '\xff';
+constexpr char kGapTag = '\xff';
 constexpr size_t kGapHeaderBytes = 1 + 2 * sizeof(uint64_t);
 
 // So that we read from the disk, and not what an export has just written.
@@ -189,7 +189,7 @@ Status LogCopy::TakeGap(std::string_view part) {
 }
 
 Status LogCopy::TakeRecord(std::string_view frame) {
-  if (frame.starts_with(kGapMark)) return TakeGap(frame);
+  if (frame.starts_with(kGapTag)) return TakeGap(frame);
   const Result<RecordView> record = ViewRecord(frame);
   if (!record.ok() || record->index != records() + 1) {
     return {Code::kCorrupt, Msg("record {} in {} is damaged", {records() + 1, records_.path}),
@@ -326,7 +326,7 @@ Status LogCopy::AddRecord(std::string_view frame) {
 }
 
 Status LogCopy::AddGap(uint64_t last_index, std::string_view edge) {
-  std::string part(1, kGapMark);
+  std::string part(1, kGapTag);
   AppendBigEndian64(&part, records() + 1);
   AppendBigEndian64(&part, last_index);
   return AddRecord(part.append(edge));
@@ -423,7 +423,7 @@ Status LogCopy::CheckEnd() const {
 Status LogCopy::ForEachRecord(const std::function<Status(std::string_view frame)>& each) {
   uint64_t at = 0;
   return ReadParts(records_, &at, [&](std::string_view frame, uint64_t) {
-    return frame.starts_with(kGapMark) ? Status() : each(frame);
+    return frame.starts_with(kGapTag) ? Status() : each(frame);
   });
 }
 

@@ -36,7 +36,7 @@ Status CheckAllPacksAreHere(const ChunkIndex& index, const std::vector<PackInfo>
 Status UnpackEntry(ChunkIndex* index, const blob::ChunkId& chunk, std::string_view content) {
   ASSIGN_OR_RETURN(const auto before, index->Find(chunk));
   if (!before) index->MarkUnnamed(chunk);
-  index->Change(chunk, before, ChunkPlace{.size = content.size()});
+  index->Change(chunk, before, ChunkLocation{.size = content.size()});
   index->Add([&](rocksdb::WriteBatch* batch) {
     batch->Put(index->db().family(Family::kChunks), ChunkKey(chunk), content);
   });
@@ -84,8 +84,8 @@ Status Unpack(const std::string& dir) {
   for (const PackInfo& pack : local) RETURN_IF_ERROR(UnpackOne(&index, packs.get(), pack));
   Status left;
   RETURN_IF_ERROR(index.Scan({}, {}, [&left](const HeldChunk& chunk) {
-    if (chunk.place.pack == 0) return true;
-    left = CannotUnpack(Msg("pack {} is missing", {PackPath({chunk.id.log, chunk.place.pack})}));
+    if (chunk.location.pack == 0) return true;
+    left = CannotUnpack(Msg("pack {} is missing", {PackPath({chunk.id.log, chunk.location.pack})}));
     return false;
   }));
   RETURN_IF_ERROR(left);

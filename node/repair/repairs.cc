@@ -93,10 +93,10 @@ Status Repairs::CheckFiles() {
   const ReadThrottle unlimited = [this](size_t) { return !stopping_; };
   std::string found;
   for (DatabaseRescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
-    std::string place;
+    std::string cursor;
     do {
-      ASSIGN_OR_RETURN(place, one->CheckNext(place, unlimited));
-    } while (!place.empty());
+      ASSIGN_OR_RETURN(cursor, one->CheckNext(cursor, unlimited));
+    } while (!cursor.empty());
     const std::string finding = one->TakeFinding();
     if (found.empty()) found = finding.empty() ? one->trouble() : finding;
   }

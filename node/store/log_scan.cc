@@ -16,19 +16,19 @@ namespace {
 // RocksDB compresses smaller blocks together with their neighbours.
 constexpr size_t kSmallBlockBytes = 4'096;
 
-Msg PlaceOfRecord(const std::string& log, uint64_t index) {
+Msg RecordLocationMsg(const std::string& log, uint64_t index) {
   return Msg("log {} index {}", {log, index});
 }
 
 }  // namespace
 
 Status CorruptAt(const std::string& log, uint64_t index, const Msg& what) {
-  return DamagedLog(Msg("{}: {}", {PlaceOfRecord(log, index), what}));
+  return DamagedLog(Msg("{}: {}", {RecordLocationMsg(log, index), what}));
 }
 
 Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::string_view frame) {
   Result<RecordView> record = ViewRecord(frame);
-  if (!record.ok()) return record.status().Prepend(PlaceOfRecord(log, index));
+  if (!record.ok()) return record.status().Prepend(RecordLocationMsg(log, index));
   if (record->index == index) return record;
   return CorruptAt(log, index, Msg("the record stored there says index {}", {record->index}));
 }
@@ -123,7 +123,7 @@ std::string LogScan::BlockToHere() const {
 
 Status LogScan::Expect(uint64_t wanted) const {
   if (Valid() && index() == wanted) return {};
-  RETURN_IF_ERROR(status().Prepend(PlaceOfRecord(log_, wanted)));
+  RETURN_IF_ERROR(status().Prepend(RecordLocationMsg(log_, wanted)));
   return CorruptAt(log_, wanted, Msg("the record is missing"));
 }
 
@@ -152,11 +152,11 @@ merkle::NodeReader TreeReader(const DatabaseView& view, const std::string& log, 
   const auto scan = std::make_shared<LogScan>(view, log, /*with_frames=*/false);
   return [scan, &log, last_index, spare = std::move(spare)](uint8_t level,
                                                             uint64_t offset) -> Result<Digest> {
-    const auto place = [&] {
+    const auto location = [&] {
       return Msg("log {} tree node at level {} offset {}", {log, uint32_t{level}, offset});
     };
     if (level > 63 || offset >= (last_index >> level)) {
-      return Status(Code::kNotFound, Msg("{}: the log ends before it", {place()}));
+      return Status(Code::kNotFound, Msg("{}: the log ends before it", {location()}));
     }
     const uint64_t last_leaf = (offset + 1) << level;
     scan->Seek(last_leaf);
@@ -164,7 +164,7 @@ merkle::NodeReader TreeReader(const DatabaseView& view, const std::string& log, 
       const bool is_highest = level + size_t{1} == HashesOf(last_leaf);
       const std::optional<Digest> copy = is_highest ? spare(last_leaf) : std::nullopt;
       if (copy) return *copy;
-      return found.Prepend(place());
+      return found.Prepend(location());
     }
     return DigestFromBytes(scan->hashes().substr(level * sizeof(Digest), sizeof(Digest)));
   };

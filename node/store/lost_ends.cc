@@ -116,10 +116,10 @@ Status LostEnds::Add(const std::map<std::string, uint64_t>& logs, int64_t now_us
 
 Status LostEnds::BeginAt(uint64_t sequence) {
   const std::string path = dir_ + kWrittenFile;
-  mark_ = Fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-  if (!mark_.ok()) return SystemError(Msg("open {}", {path}));
+  written_file_ = Fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  if (!written_file_.ok()) return SystemError(Msg("open {}", {path}));
   RETURN_IF_ERROR(NoteWritten(sequence));
-  return SyncFile(mark_, path);
+  return SyncFile(written_file_, path);
 }
 
 Status LostEnds::NoteWritten(uint64_t sequence) {
@@ -127,7 +127,7 @@ Status LostEnds::NoteWritten(uint64_t sequence) {
   ByteWriter writer(&bytes);
   writer.U64(sequence);
   writer.U64(~sequence);
-  return WriteAt(mark_.get(), dir_ + kWrittenFile, 0, bytes);
+  return WriteAt(written_file_.get(), dir_ + kWrittenFile, 0, bytes);
 }
 
 std::optional<LostEnd> LostEnds::Of(const std::string& log) const {

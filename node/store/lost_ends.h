@@ -53,7 +53,7 @@ class LostEnds {
   Status Save(Ends ends) REQUIRES(mutex_);
 
   const std::string dir_;
-  Fd mark_;
+  Fd written_file_;
   uint64_t written_ = 0;  // what the file `written` said at the start
   mutable Mutex mutex_;
   Ends ends_ GUARDED_BY(mutex_);

@@ -47,8 +47,8 @@ Status RecoverControl(const DatabaseView& view, const std::string& log, Recovere
       return CorruptAt(log, index, Msg("a control record beyond the log's end"));
     }
     ASSIGN_OR_RETURN(const RecordView record, CheckFrame(log, index, scan.value()));
-    const Msg place = Msg("log {} index {}", {log, index});
-    ASSIGN_OR_RETURN(out->control, DecodeControl(record.payload).Prepend(place));
+    const Msg location = Msg("log {} index {}", {log, index});
+    ASSIGN_OR_RETURN(out->control, DecodeControl(record.payload).Prepend(location));
     out->control_index = index;
     epochs.push_back(EntryOf(record.epoch, index, out->control));
   }

@@ -105,7 +105,7 @@ Status CommitFollower::FinishRemovals(const std::vector<std::string>& logs) {
 }
 
 // Whether the folds of this log wait, because a catch-up needs the CPUs.
-bool CommitFollower::GivesWay(const std::string& log, uint64_t commit) {
+bool CommitFollower::YieldsToCatchUp(const std::string& log, uint64_t commit) {
   return catch_up_priorities_[log].IsOn(commit, MonoMs(), [&]() -> uint64_t {
     const Result<Engine::Statuses> statuses = engine_->ReadStatus(log);
     if (!statuses.ok()) return 0;  // the node stops, or the log is gone
@@ -118,25 +118,25 @@ bool CommitFollower::GivesWay(const std::string& log, uint64_t commit) {
 // Gives the next records of a log to the folds. Returns true if more can be read at once.
 Result<bool> CommitFollower::Turn(const std::string& log, bool compare) {
   const uint64_t commit = engine_->CommitIndex(log);
-  if (GivesWay(log, commit)) {
+  if (YieldsToCatchUp(log, commit)) {
     due_.try_emplace(log, compare);
     return false;
   }
-  std::map<uint64_t, std::vector<Fold*>> places;
+  std::map<uint64_t, std::vector<Fold*>> positions;
   Status failed;  // the error of one fold; the others go on
   const bool indexed = engine_->store()->CheckIndexed(log).ok();
   if (!indexed) due_.try_emplace(log, false);
   for (Fold* fold : folds_) {
     if (!indexed && fold != options_.needs_no_index) continue;
-    const Result<uint64_t> place = PlaceOf(fold, log, commit, compare);
-    if (place.ok()) places[*place].push_back(fold);
-    if (!place.ok()) failed = place.status();
+    const Result<uint64_t> position = PositionOf(fold, log, commit, compare);
+    if (position.ok()) positions[*position].push_back(fold);
+    if (!position.ok()) failed = position.status();
   }
   bool more = false;
   bool waits = false;
-  for (const auto& [place, folds] : places) {
-    if (place >= commit) continue;
-    const Result<std::vector<SharedBatch>> batches = Read(log, place + 1, commit);
+  for (const auto& [position, folds] : positions) {
+    if (position >= commit) continue;
+    const Result<std::vector<SharedBatch>> batches = Read(log, position + 1, commit);
     if (batches.status().code() == Code::kNotFound) {  // the log has just been truncated
       due_.try_emplace(log, false);
       return false;
@@ -170,8 +170,8 @@ Result<bool> CommitFollower::Turn(const std::string& log, bool compare) {
 }
 
 // Returns the index of the last record that the fold has applied. Rewinds it first if necessary.
-Result<uint64_t> CommitFollower::PlaceOf(Fold* fold, const std::string& log, uint64_t commit,
-                                         bool compare) {
+Result<uint64_t> CommitFollower::PositionOf(Fold* fold, const std::string& log, uint64_t commit,
+                                            bool compare) {
   const Applied applied = fold->applied(log);
   // After a start the commit index may be too low for a while, although the fold is right.
   const bool repaired = to_rewind_.contains({log, fold});
@@ -179,7 +179,7 @@ Result<uint64_t> CommitFollower::PlaceOf(Fold* fold, const std::string& log, uin
   const LogStore& store = *engine_->store();
   const Result<Digest> root = store.RootAt(log, applied.index);
   if (!repaired && root.ok() && *root == applied.root) return applied.index;
-  // If the disk has lost that root, the fold goes back to a place where the log can be read.
+  // If the disk has lost that root, the fold goes back to a position where the log can be read.
   const Code code = root.status().code();
   if (!root.ok() && code != Code::kNotFound && code != Code::kCorrupt) return root.status();
   ASSIGN_OR_RETURN(const Digest committed, store.RootAt(log, commit));

@@ -57,9 +57,9 @@ class CommitFollower {
   void Run();
   Status BeginRemovals();
   Status FinishRemovals(const std::vector<std::string>& logs);
-  bool GivesWay(const std::string& log, uint64_t commit);
+  bool YieldsToCatchUp(const std::string& log, uint64_t commit);
   Result<bool> Turn(const std::string& log, bool compare);
-  Result<uint64_t> PlaceOf(Fold* fold, const std::string& log, uint64_t commit, bool compare);
+  Result<uint64_t> PositionOf(Fold* fold, const std::string& log, uint64_t commit, bool compare);
   Result<std::vector<SharedBatch>> Read(const std::string& log, uint64_t from,
                                         uint64_t commit) const;
 

@@ -345,22 +345,22 @@ Result<std::optional<LogCount>> PackageCounter::Count(const std::string& name, R
   Log* const log = Find(name, counter);
   if (log == nullptr) return std::optional<LogCount>();
   log->first_end = std::min(log->first_end, status.durable_index);
-  const Applied place = log->changes.applied;
-  if (uncounted_.contains(name) && place.index < std::min(log->first_end, status.commit_index)) {
+  const Applied position = log->changes.applied;
+  if (uncounted_.contains(name) && position.index < std::min(log->first_end, status.commit_index)) {
     return std::optional<LogCount>();  // the follower is still reading it
   }
-  SummaryChanges changes = std::exchange(log->changes, {place, SummaryChanges::Base::kMemory});
-  log->taken_to = place.index;
+  SummaryChanges changes = std::exchange(log->changes, {position, SummaryChanges::Base::kMemory});
+  log->taken_to = position.index;
   const CountMarks marks = log->marks;
   const int64_t loose_pause_factor =
       std::max(kLoosePauseFactor, kLoosePauseFactorOfALog * std::ssize(logs_));
   lock.Unlock();
   // An older status would not say yet that other sites hold what has changed.
-  if (status.commit_index < place.index) {
+  if (status.commit_index < position.index) {
     ASSIGN_OR_RETURN(auto fresh, engine_->ReadStatus(name));
     status = std::move(fresh.at(name));
   }
-  return counter->Count(status, InputsOf(name, status, place.index, marks), std::move(changes),
+  return counter->Count(status, InputsOf(name, status, position.index, marks), std::move(changes),
                         loose_pause_factor);
 }
 

@@ -184,8 +184,8 @@ std::string Fill(std::string_view pattern, const std::vector<std::string>& value
   bool after_one = false;
   for (size_t close = pattern.find('}'); close != pattern.npos; close = pattern.find('}')) {
     const size_t open = std::min(pattern.rfind('{', close), close);
-    const std::string_view place = pattern.substr(open, close + 1 - open);
-    const std::string_view name = place.substr(1, place.size() - 2);
+    const std::string_view placeholder = pattern.substr(open, close + 1 - open);
+    const std::string_view name = placeholder.substr(1, placeholder.size() - 2);
     filled.append(pattern.substr(0, open));
     pattern.remove_prefix(close + 1);
     const size_t before = filled.size();
@@ -194,12 +194,12 @@ std::string Fill(std::string_view pattern, const std::vector<std::string>& value
       filled.append(after_one ? name.substr(0, bar) : name.substr(bar + 1));
       continue;
     }
-    if (place == "{}" && next < values.size()) {
+    if (placeholder == "{}" && next < values.size()) {
       filled += values[next++];
     } else if (number < std::min<size_t>(values.size(), 9)) {
       filled += values[number];
     } else {
-      filled += named && open != close ? named(name) : std::string(place);
+      filled += named && open != close ? named(name) : std::string(placeholder);
     }
     after_one = std::string_view(filled).substr(before) == "1";
   }

@@ -115,8 +115,8 @@ Msg AndMsg(const std::vector<std::string>& names);
 // The reason of a failed system call, such as "No such file or directory".
 Msg ErrnoMsg(int error);
 
-// Fills the places of a pattern. "{2}" is the second value, for a translation with another order.
-// `named` returns the text of any other place, such as "{site}"; without it, that place stays.
+// Fills the placeholders of a pattern. "{2}" is the second value, for a translation with another
+// order. `named` returns the text of any other one, such as "{site}"; without it, that one stays.
 using NamedPlaces = std::function<std::string(std::string_view name)>;
 std::string Fill(std::string_view pattern, const std::vector<std::string>& values,
                  const NamedPlaces& named = {});

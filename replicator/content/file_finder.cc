@@ -38,7 +38,7 @@ Result<bool> HasLooseItem(const Store& store, const std::string& log, uint64_t a
 }
 
 // Whether a pattern has put a captured document into a package. Imports put their own there.
-Result<bool> HasPlacedDocument(const Store& store, const std::string& log, uint64_t as_of) {
+Result<bool> HasDocumentAssignedByPath(const Store& store, const std::string& log, uint64_t as_of) {
   bool found = false;
   Status failed;
   const ItemRange range{
@@ -157,8 +157,8 @@ Status FileFinder::ReadSteps(const std::string& prefix, std::deque<Step>* steps)
     if (name) listed.push_back({version.index, name->holder});
     return Visit::kNextItem;
   }));
-  return ReadPayloads(&listed, [&](size_t place, const std::string_view* payload) {
-    AddSteps(listed[place], payload, steps);
+  return ReadPayloads(&listed, [&](size_t position, const std::string_view* payload) {
+    AddSteps(listed[position], payload, steps);
   });
 }
 
@@ -186,10 +186,11 @@ Status FileFinder::ReadAll() {
   const bool stated =
       std::ranges::any_of(all_steps_, [](const Step& step) { return step.stated.SayAnything(); });
   const std::string of_nothing = ToHex(Sha256({std::string_view()}));
-  const auto add = [&](size_t place, const std::string_view* payload) {
+  const auto add = [&](size_t position, const std::string_view* payload) {
     if (!stated && payload != nullptr && payload->find(of_nothing) == payload->npos)
       payload = nullptr;
-    all_documents_.push_back({listed[place].id, listed[place].record, MarksOfPayload(payload)});
+    all_documents_.push_back(
+        {listed[position].id, listed[position].record, MarksOfPayload(payload)});
   };
   RETURN_IF_ERROR(ReadPayloads(&listed, add));
   std::ranges::sort(all_documents_, [](const Found& a, const Found& b) {
@@ -382,8 +383,8 @@ Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, u
   const Assignment assignment = AssignmentOfMapping(mapping);
   if (assignment == Assignment::kByRows) return assignment;
   // The source of documents may have a mapping of its own, which the log does not hold.
-  ASSIGN_OR_RETURN(const bool placed, HasPlacedDocument(store, log, as_of));
-  if (placed) return Assignment::kByPath;
+  ASSIGN_OR_RETURN(const bool by_path, HasDocumentAssignedByPath(store, log, as_of));
+  if (by_path) return Assignment::kByPath;
   for (const std::string& prefix :
        {kProgressPrefix + std::string(kDocumentsSources), std::string(kDocumentPrefix)}) {
     ASSIGN_OR_RETURN(const bool captured, HasLooseItem(store, log, as_of, prefix));
@@ -401,7 +402,7 @@ Result<bool> PathsMayAssign(const Store& store, const std::string& log, uint64_t
   ASSIGN_OR_RETURN(const std::string mapping, NewestMappingText(store, log, as_of));
   if (AssignmentOfMapping(mapping) != Assignment::kByRows || MappingHasRule(mapping, "document"))
     return true;
-  return HasPlacedDocument(store, log, as_of);
+  return HasDocumentAssignedByPath(store, log, as_of);
 }
 
 }  // namespace kembar

@@ -29,19 +29,19 @@
 namespace kembar {
 
 // A number or a file that the record of an attachment names.
-struct AttachmentPlace {
+struct AttachmentPosition {
   uint64_t record = 0;  // 0: there is none
   uint32_t nth = 0;     // which of its numbers
 };
 
 // Where one way from a package ends.
 struct FileEnd {
-  Flaw flaw = Flaw::kNone;  // never about a document's chunks; the ledger knows those
-  NameId document = 0;      // the id of the document's item; 0: no row names one
-  uint64_t index = 0;       // the document's record; 0: the log does not have it
-  uint64_t first = 0;       // the attachment of the package's own row, where the way begins
-  AttachmentPlace number;   // the last number on the way
-  uint64_t last = 0;        // the attachment of the row that has this number; 0: there is none
+  Flaw flaw = Flaw::kNone;    // never about a document's chunks; the ledger knows those
+  NameId document = 0;        // the id of the document's item; 0: no row names one
+  uint64_t index = 0;         // the document's record; 0: the log does not have it
+  uint64_t first = 0;         // the attachment of the package's own row, where the way begins
+  AttachmentPosition number;  // the last number on the way
+  uint64_t last = 0;          // the attachment of the row that has this number; 0: there is none
   std::string item = {};  // set if that row names a folder: the document, or the folder without one
   NameId mark = 0;        // MarkOfFile(item, 0) if a row names the file, or else MarkOfNumber
 };
@@ -60,7 +60,7 @@ struct FilesOfPackage {
 };
 
 // Reads the payloads of these records, which are ascending. `payload` is null if one is damaged.
-using EachPayload = std::function<void(size_t place, const std::string_view* payload)>;
+using EachPayload = std::function<void(size_t position, const std::string_view* payload)>;
 Status PickPayloads(const Store& store, const std::string& log, std::span<const uint64_t> indices,
                     const EachPayload& each);
 

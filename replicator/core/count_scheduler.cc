@@ -28,7 +28,7 @@ void CountScheduler::SetBacklog(const std::string& log, uint64_t records) {
 
 void CountScheduler::Remove(const std::string& log) {
   if (!logs_.contains(log)) return;
-  queue_.erase(PlaceOf(log));
+  queue_.erase(KeyOf(log));
   running_.erase(log);
   took_us_ -= logs_.at(log).took_us;
   logs_.erase(log);
@@ -60,10 +60,10 @@ void CountScheduler::Postpone(const std::string& log, int64_t now_us, Sync sync)
 }
 
 std::optional<CountScheduler::Job> CountScheduler::Next(int64_t now_us) {
-  const Place* const first = First();
+  const QueueKey* const first = First();
   if (first == nullptr || StartUs(*first) > now_us) return std::nullopt;
   const std::string log = std::get<std::string>(*first);
-  queue_.erase(PlaceOf(log));
+  queue_.erase(KeyOf(log));
   Log& known = logs_.at(log);
   const Priority priority = std::exchange(known.priority, Priority::kRoutine);
   running_[log] = {priority, known.backlog, now_us};
@@ -71,7 +71,7 @@ std::optional<CountScheduler::Job> CountScheduler::Next(int64_t now_us) {
 }
 
 int64_t CountScheduler::NextUs() const {
-  const Place* const first = First();
+  const QueueKey* const first = First();
   return first == nullptr ? INT64_MAX : std::max(StartUs(*first), origin_us_);
 }
 
@@ -85,7 +85,7 @@ void CountScheduler::Finish(const std::string& log, int64_t now_us, std::optiona
   const int64_t pause_us = cpu_us ? PauseUs(*cpu_us) : 0;
   const int64_t due_us = IntervalStartUs(now_us + pause_us + options_.interval_us * 3 / 2);
   known.due_us = cpu_us ? due_us : std::max(known.due_us, due_us);
-  queue_.insert(PlaceOf(log));
+  queue_.insert(KeyOf(log));
   if (!cpu_us) return;
   known.postponed_max_us = now_us + std::max(kSyncPauseMinUs, options_.pause_factor * *cpu_us);
   if (job.priority == Priority::kRoutine) {
@@ -109,18 +109,18 @@ int64_t CountScheduler::IntervalStartUs(int64_t now_us) const {
   return now_us - (now_us - origin_us_) % std::max<int64_t>(options_.interval_us, 1);
 }
 
-CountScheduler::Place CountScheduler::PlaceOf(const std::string& log) const {
+CountScheduler::QueueKey CountScheduler::KeyOf(const std::string& log) const {
   const Log& known = logs_.at(log);
   return {known.priority == Priority::kRoutine ? known.due_us : kDueAtOnceUs, known.backlog, log};
 }
 
 void CountScheduler::Update(const std::string& log, const std::function<void(Log&)>& change) {
-  queue_.erase(PlaceOf(log));
+  queue_.erase(KeyOf(log));
   change(logs_.at(log));
-  if (!running_.contains(log)) queue_.insert(PlaceOf(log));
+  if (!running_.contains(log)) queue_.insert(KeyOf(log));
 }
 
-const CountScheduler::Place* CountScheduler::First() const {
+const CountScheduler::QueueKey* CountScheduler::First() const {
   if (running_.size() >= options_.threads) return nullptr;
   uint64_t backlog_max = UINT64_MAX;
   if (running_.size() + 1 == options_.threads) {
@@ -129,14 +129,14 @@ const CountScheduler::Place* CountScheduler::First() const {
       backlog_max = std::max(backlog_max, job.backlog / kMuchSmallerTimes);
     }
   }
-  for (const Place& place : queue_) {
-    if (std::get<uint64_t>(place) <= backlog_max) return &place;
+  for (const QueueKey& key : queue_) {
+    if (std::get<uint64_t>(key) <= backlog_max) return &key;
   }
   return nullptr;
 }
 
-int64_t CountScheduler::StartUs(const Place& place) const {
-  const int64_t due_us = std::get<int64_t>(place);
+int64_t CountScheduler::StartUs(const QueueKey& key) const {
+  const int64_t due_us = std::get<int64_t>(key);
   if (due_us == kDueAtOnceUs) return due_us;
   return std::clamp(running_.empty() ? paused_until_us_ : INT64_MAX, due_us, due_us + kDelayMaxUs);
 }

@@ -92,20 +92,20 @@ class CountScheduler {
     uint64_t backlog = 0;
     int64_t begun_us = 0;
   };
-  using Place = std::tuple<int64_t, uint64_t, std::string>;  // due time, backlog and name
+  using QueueKey = std::tuple<int64_t, uint64_t, std::string>;  // due time, backlog and name
 
-  Place PlaceOf(const std::string& log) const;
-  // Changes a log, and moves it to its new place in the queue.
+  QueueKey KeyOf(const std::string& log) const;
+  // Changes a log, and moves it to its new position in the queue.
   void Update(const std::string& log, const std::function<void(Log&)>& change);
   // The first log in the queue that a free thread may take. Null: there is none.
-  const Place* First() const;
-  int64_t StartUs(const Place& place) const;
+  const QueueKey* First() const;
+  int64_t StartUs(const QueueKey& key) const;
   int64_t PauseUs(int64_t cpu_us) const;
 
   const CountSchedulerOptions options_;
   const int64_t origin_us_;
   std::map<std::string, Log> logs_;
-  std::set<Place> queue_;  // all logs that are not running
+  std::set<QueueKey> queue_;  // all logs that are not running
   std::map<std::string, Running> running_;
   int64_t took_us_ = 0;          // the sum of Log::took_us
   int64_t paused_until_us_ = 0;  // the end of the short pause after the last routine count

@@ -61,7 +61,7 @@ void RecordRepairer::Expedite() {
 Result<std::optional<RecordRepairer::Ask>> RecordRepairer::Tick(
     int64_t now_ms, const std::vector<std::string>& peers) {
   const std::optional<Ask> nothing;
-  if (attempt_ && !damaged_.Contains(attempt_->place)) attempt_.reset();
+  if (attempt_ && !damaged_.Contains(attempt_->target)) attempt_.reset();
   if (!attempt_ && now_ms >= rest_until_ms_) RETURN_IF_ERROR(Begin(now_ms));
   if (!attempt_) return nothing;
   Attempt& attempt = *attempt_;
@@ -83,11 +83,11 @@ Result<std::optional<RecordRepairer::Ask>> RecordRepairer::Tick(
 }
 
 Status RecordRepairer::Begin(int64_t now_ms) {
-  for (uint64_t place = damaged_.After(cursor_); place != 0; place = damaged_.After(cursor_)) {
+  for (uint64_t target = damaged_.After(cursor_); target != 0; target = damaged_.After(cursor_)) {
     // The log may have been truncated since the damage was found.
-    RETURN_IF_ERROR(Check(place, place).status());
-    if (damaged_.Contains(place)) {
-      BeginAt(place, {});
+    RETURN_IF_ERROR(Check(target, target).status());
+    if (damaged_.Contains(target)) {
+      BeginAt(target, {});
       return {};
     }
   }
@@ -97,12 +97,12 @@ Status RecordRepairer::Begin(int64_t now_ms) {
   return {};
 }
 
-// If the tree's edge before `place` is lost too, it begins at an earlier one that has fewer nodes.
-void RecordRepairer::BeginAt(uint64_t place, std::set<std::string> wrong) {
-  uint64_t size = place - 1;
+// If the tree's edge before `target` is lost too, it begins at an earlier one that has fewer nodes.
+void RecordRepairer::BeginAt(uint64_t target, std::set<std::string> wrong) {
+  uint64_t size = target - 1;
   Result<merkle::Frontier> before = FrontierAt(*store_, log_, size);
   while (!before.ok()) before = FrontierAt(*store_, log_, size &= size - 1);
-  attempt_ = Attempt{.place = place,
+  attempt_ = Attempt{.target = target,
                      .batch = {.first_index = size + 1, .prev_root = before->Root()},
                      .frontier = *std::move(before),
                      .wrong = std::move(wrong)};
@@ -111,7 +111,7 @@ void RecordRepairer::BeginAt(uint64_t place, std::set<std::string> wrong) {
 
 // Goes on after the next record at which a proof can begin.
 void RecordRepairer::Skip(bool whole_range) {
-  cursor_ = std::max(attempt_->place, attempt_->next());
+  cursor_ = std::max(attempt_->target, attempt_->next());
   const uint64_t last = std::max(cursor_, damaged_.LastOf(cursor_));
   while (!whole_range && cursor_ < last && !store_->RootAt(log_, cursor_).ok()) ++cursor_;
   if (whole_range) cursor_ = last;
@@ -143,7 +143,7 @@ std::optional<LogWrite> RecordRepairer::OnAnswer(const std::string& peer,
   Attempt done = *std::exchange(attempt_, std::nullopt);
   if (proof == Proof::kFails) {
     done.wrong.insert(done.first_giver);
-    BeginAt(done.place, std::move(done.wrong));
+    BeginAt(done.target, std::move(done.wrong));
     return std::nullopt;
   }
   cursor_ = done.batch.last_index();
@@ -167,7 +167,7 @@ RecordRepairer::Proof RecordRepairer::Extend(std::span<const std::string> frames
   Attempt& attempt = *attempt_;
   const uint64_t next = attempt.next();
   std::optional<Digest> own;
-  for (size_t count = frames.size(); count > 0 && next + count > attempt.place && !own; --count) {
+  for (size_t count = frames.size(); count > 0 && next + count > attempt.target && !own; --count) {
     const Result<Digest> root = store_->RootAt(log_, next + count - 1);
     if (!root.ok()) continue;
     own = *root;

@@ -83,7 +83,7 @@ class RecordRepairer {
  private:
   // The frames that were gathered for one proof.
   struct Attempt {
-    uint64_t place = 0;  // the first damaged record that it is to repair
+    uint64_t target = 0;  // the first damaged record that it is to repair
     FrameBatch batch = {};
     merkle::Frontier frontier = {};  // after the batch
     std::vector<merkle::Node> nodes = {};
@@ -99,7 +99,7 @@ class RecordRepairer {
   enum class Proof : uint8_t { kOpen, kHolds, kFails };
 
   Status Begin(int64_t now_ms);
-  void BeginAt(uint64_t place, std::set<std::string> wrong);
+  void BeginAt(uint64_t target, std::set<std::string> wrong);
   void Skip(bool whole_range);
   std::vector<std::string> OwnNextFrame() const;
   Proof Extend(std::span<const std::string> frames);

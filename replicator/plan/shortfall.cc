@@ -26,12 +26,12 @@ std::string NameOfNeeded(const NeededDocument& document) {
 }
 
 // Judges one package. A document is "lost" if no content in the log fits it, not even a later one.
-class SpoilFinder {
+class InconsistencyFinder {
  public:
   // What was lost already at the record `safe` was not whole at the recovery point. The rows are
   // restored as of the record `rows_to`.
-  SpoilFinder(LogHistory* log, FileHistory* files, const std::string& package,
-              const ShortfallScope& scope, uint64_t safe, uint64_t rows_to)
+  InconsistencyFinder(LogHistory* log, FileHistory* files, const std::string& package,
+                      const ShortfallScope& scope, uint64_t safe, uint64_t rows_to)
       : log_(log),
         files_(files),
         scope_(scope),
@@ -60,8 +60,8 @@ class SpoilFinder {
     if (!lacked.files.empty()) found->incomplete.push_back(std::move(lacked));
     // The command that goes back furthest is typed last. It keeps what the others have brought.
     const auto first = std::ssize(found->spoiled);
-    while (!ways_back_.empty()) {
-      RETURN_IF_ERROR(TakeEarliestWays());
+    while (!rollbacks_.empty()) {
+      RETURN_IF_ERROR(TakeEarliestRollbacks());
       RETURN_IF_ERROR(FindKept());
       found->spoiled.insert(found->spoiled.begin() + first, rows_);
     }
@@ -71,7 +71,7 @@ class SpoilFinder {
  private:
   using Needed = std::map<std::string, NeededDocument>;  // by NameOfNeeded
   using Rows = std::map<std::string, LoggedVersion>;     // the living ones, by item
-  struct WayBack {
+  struct Rollback {
     const NeededDocument* document = nullptr;  // in now_
     uint64_t whole_at = 0;
     bool by_other_rows = false;
@@ -250,7 +250,7 @@ class SpoilFinder {
     if (before == 0) return false;
     ASSIGN_OR_RETURN(const Displaced displaced, HasDisplaced(document, before));
     if (displaced == Displaced::kNothing) return false;
-    ways_back_.push_back({&document, before, displaced == Displaced::kPerhaps});
+    rollbacks_.push_back({&document, before, displaced == Displaced::kPerhaps});
     return true;
   }
 
@@ -266,21 +266,22 @@ class SpoilFinder {
     return counts;
   }
 
-  // Makes rows_ the command for the earliest of the ways back, and for all that it serves as well.
+  // Makes rows_ the command for the earliest of the rollbacks, and for all that it serves as well.
   // Two rows may never have been whole at the same record.
-  Status TakeEarliestWays() {
-    rows_.as_of = std::ranges::min(ways_back_, {}, &WayBack::whole_at).whole_at;
+  Status TakeEarliestRollbacks() {
+    rows_.as_of = std::ranges::min(rollbacks_, {}, &Rollback::whole_at).whole_at;
     rows_.files.clear();
     rows_.by_other_rows = true;
-    for (const WayBack& way : std::exchange(ways_back_, {})) {
-      ASSIGN_OR_RETURN(const auto own, FilesOfRow(way.document->row, way.whole_at));
-      ASSIGN_OR_RETURN(const auto then, FilesOfRow(way.document->row, rows_.as_of));
-      if (way.whole_at != rows_.as_of && (then.first < own.first || then.second > own.second)) {
-        ways_back_.push_back(way);
+    for (const Rollback& rollback : std::exchange(rollbacks_, {})) {
+      ASSIGN_OR_RETURN(const auto own, FilesOfRow(rollback.document->row, rollback.whole_at));
+      ASSIGN_OR_RETURN(const auto then, FilesOfRow(rollback.document->row, rows_.as_of));
+      if (rollback.whole_at != rows_.as_of &&
+          (then.first < own.first || then.second > own.second)) {
+        rollbacks_.push_back(rollback);
         continue;
       }
-      rows_.files.push_back(NameOfNeeded(*way.document));
-      rows_.by_other_rows = rows_.by_other_rows && way.by_other_rows;
+      rows_.files.push_back(NameOfNeeded(*rollback.document));
+      rows_.by_other_rows = rows_.by_other_rows && rollback.by_other_rows;
     }
     return {};
   }
@@ -350,7 +351,7 @@ class SpoilFinder {
   FileHistory* const files_;
   const ShortfallScope& scope_;
   const uint64_t safe_, rows_to_;
-  std::vector<WayBack> ways_back_;  // those that have no command yet
+  std::vector<Rollback> rollbacks_;  // those that have no command yet
   Spoiled rows_;
   std::map<uint64_t, Needed> states_;  // by record
   Needed now_;
@@ -445,18 +446,18 @@ Status FindLateDeletions(LogHistory* log, uint64_t safe, uint64_t as_of,
   std::map<std::string, std::set<Digest>> left;  // by package
   std::map<std::pair<std::string, uint64_t>, std::string> in_order;
   for (const auto& [item, one] : changes.deleted) in_order[{one.package, one.index}] = item;
-  for (const auto& [place, item] : in_order) {
+  for (const auto& [deletion, item] : in_order) {
     ASSIGN_OR_RETURN(const LoggedContents contents, files->Of(item));
-    const auto last = std::ranges::find(contents, place.second - 1, &LoggedContent::until);
+    const auto last = std::ranges::find(contents, deletion.second - 1, &LoggedContent::until);
     if (last == contents.end() || moved.contains({last->document.sha256, last->document.mtime_ns}))
       continue;
     // An agent that notes ctimes records a deletion only after all files that may be its copy.
-    if (last->document.ctime_ns != 0 && place.second <= rows_to) continue;
-    if (!left.contains(place.first)) {
-      ASSIGN_OR_RETURN(left[place.first], ContentsLeftIn(log, place.first, as_of, changes));
+    if (last->document.ctime_ns != 0 && deletion.second <= rows_to) continue;
+    if (!left.contains(deletion.first)) {
+      ASSIGN_OR_RETURN(left[deletion.first], ContentsLeftIn(log, deletion.first, as_of, changes));
     }
-    if (left[place.first].contains(last->document.sha256)) continue;
-    files->BringBack(Spoiled::Kind::kDeleted, place.first, *last);
+    if (left[deletion.first].contains(last->document.sha256)) continue;
+    files->BringBack(Spoiled::Kind::kDeleted, deletion.first, *last);
   }
   return {};
 }
@@ -512,7 +513,7 @@ Status FindInPackages(LogHistory* log, const ShortfallScope& scope, const Captur
   Status failed;
   for (const std::string& package : std::set(scope.lacking.begin(), scope.lacking.end())) {
     const Status judged =
-        SpoilFinder(log, &files, package, scope, safe, rows_to).Run(found, &named);
+        InconsistencyFinder(log, &files, package, scope, safe, rows_to).Run(found, &named);
     if (judged.code() != Code::kCorrupt) RETURN_IF_ERROR(judged);
     if (failed.ok()) failed = judged;
   }
@@ -566,8 +567,8 @@ Result<std::optional<Spoiled>> FindSpoiledRows(LogHistory* log, const std::strin
   FileHistory files(log, scope.last);
   Shortfall found;
   std::set<std::string> named;
-  RETURN_IF_ERROR(
-      SpoilFinder(log, &files, package, scope, /*safe=*/0, scope.as_of).Run(&found, &named));
+  RETURN_IF_ERROR(InconsistencyFinder(log, &files, package, scope, /*safe=*/0, scope.as_of)
+                      .Run(&found, &named));
   if (found.spoiled.empty()) return std::optional<Spoiled>();
   // No other command brings these files.
   Spoiled& rows = found.spoiled.back();

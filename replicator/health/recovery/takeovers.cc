@@ -69,8 +69,8 @@ LateFind LateFindIn(const HistoryJson& json) {
 
 // What the database and the folder that parted with this quarantine have shown of a package. They
 // also know the packages of rows and files that the quarantine has outside the packages.
-LatePackage ShownByPlaces(const TakeoverHistory& history, const LateFind& quarantine,
-                          const std::string& package) {
+LatePackage ShownBySources(const TakeoverHistory& history, const LateFind& quarantine,
+                           const std::string& package) {
   LatePackage shown;
   for (const auto& [item, find] : history.finds) {
     if (find.source == kQuarantineFind || find.of_clone || find.parted_at < quarantine.parted_at)
@@ -174,7 +174,7 @@ std::map<std::string, LateEntry> TakeoverHistory::Late() const {
       if ((find.source == kQuarantineFind) != of_quarantine) continue;
       for (const auto& [package, late] : find.packages) {
         const LatePackage shown =
-            of_quarantine ? ShownByPlaces(*this, find, package) : LatePackage();
+            of_quarantine ? ShownBySources(*this, find, package) : LatePackage();
         const uint64_t rows = shown.rows > 0 ? 0 : late.rows;
         const uint64_t files = shown.files > 0 ? 0 : late.files;
         if (rows + files == 0) continue;
