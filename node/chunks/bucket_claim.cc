@@ -118,6 +118,7 @@ Result<std::unique_ptr<BucketClaim>> BucketClaim::Open(const std::string& data,
   return claim;
 }
 
+// Fencing: whoever has used the folder does not know the new token, and fails its next Check.
 Status BucketClaim::Take(const std::string& data, const std::string& folder, ObjectStore* bucket) {
   const Result<std::unique_ptr<BucketClaim>> known = Open(data, {}, bucket);
   if (known.status().code() != Code::kCorrupt) RETURN_IF_ERROR(known.status());

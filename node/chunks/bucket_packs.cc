@@ -406,6 +406,8 @@ Result<bool> BucketPacks::Step() {
   return true;
 }
 
+// Erase failures share one exponential backoff. The key stays in the claim's durable list until its
+// erasure succeeds, so `not_erased_` only remembers the errors for the status.
 void BucketPacks::TryToErase(const std::string& key) {
   const Status erased = Erase(key);
   if (erased.code() == Code::kCancelled) return;

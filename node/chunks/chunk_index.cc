@@ -173,6 +173,7 @@ ChunkIndex::Reservation ChunkIndex::Reserve(std::set<ChunkId> chunks) {
           }};
 }
 
+// The log is entered first, and then its reservations drain. So new ones cannot starve the caller.
 ChunkIndex::Reservation ChunkIndex::ReserveLog(const std::string& log) {
   MutexLock lock(&reserving_);
   while (!reserved_logs_.insert(log).second) released_.Wait(&lock);
@@ -278,6 +279,7 @@ std::map<std::string, HeldChunks> ChunkIndex::Counts() const {
 // ---- Packs -------------------------------------------------------------------------------------
 
 void ChunkIndex::PutPack(const PackId& pack) {
+  // 0: sound, 1: wasteful, 2: damaged, which implies wasteful.
   const uint64_t state = wasteful_.count(pack) + damaged_.count(pack);
   const std::string value = keys::WithNumber(keys::WithNumber({}, packs_.at(pack)), state);
   batch_.Put(db_->family(Family::kUnnamed), PackKey(pack), value);
@@ -353,6 +355,8 @@ void ChunkIndex::Add(const std::function<void(rocksdb::WriteBatch*)>& add) {
   add(&batch_);
 }
 
+// Group commit. `saving_` keeps the batches in order, and `mutex_` is free during the write, so
+// that others fill the next batch.
 Status ChunkIndex::Save() {
   const MutexLock saving(&saving_);
   MutexLock lock(&mutex_);

@@ -160,6 +160,8 @@ class ChunkIndex {
   Mutex saving_;  // held during a write; taken before mutex_
   mutable Mutex mutex_;
   rocksdb::WriteBatch batch_ GUARDED_BY(mutex_);
+  // A write-back overlay: readers look here before they ask the database. An entry stays until the
+  // Save with its number has ended, so a change during a write stays visible.
   std::map<blob::ChunkId, Unsaved> unsaved_ GUARDED_BY(mutex_);
   std::map<blob::ChunkId, UnsavedMark> unsaved_marks_ GUARDED_BY(mutex_);
   uint64_t next_save_ GUARDED_BY(mutex_) = 1;

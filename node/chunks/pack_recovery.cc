@@ -210,6 +210,9 @@ Result<bool> PackRecovery::IsSound(const PackId& pack, const pack::Entry& entry)
   return content.ok() && Sha256({*content}) == entry.digest;
 }
 
+// Takes one step in a pack: its whole table of contents if that will do, or else the next piece of
+// its bytes. A pack of an unknown version must not be adopted: it would look damaged, become
+// wasteful, and be deleted.
 Status PackRecovery::ReadPieceOf(const PackId& pack) {
   MutexLock lock(&mutex_);
   const auto found = unread_.find(pack);
@@ -239,6 +242,8 @@ Status PackRecovery::ReadPieceOf(const PackId& pack) {
   return index_->SaveIfMany();
 }
 
+// Enters the chunks of a piece into the index. The pack's covered bytes are a high-water mark,
+// which is raised only after all of them are in. So an error or a crash repeats the piece.
 Status PackRecovery::Adopt(const PackId& pack, const pack::Piece& piece, const Unread& unread) {
   std::set<blob::ChunkId> chunks = {{pack.log, {}}};  // as KeepLog, for a piece without entries
   for (const pack::Entry& entry : piece.entries) chunks.insert({pack.log, entry.digest});

@@ -42,6 +42,9 @@ uint64_t PackWriter::NewNumber() {
   return last_number_;
 }
 
+// Group commit: whoever finds the log idle becomes the leader, and writes the jobs at the front of
+// the queue, which need not include its own. A job lives on its caller's stack, so the caller stays
+// until the job has a result.
 Status PackWriter::Write(const std::string& log, std::span<const Chunk> chunks) {
   RETURN_IF_ERROR(index_->AllowPacks());
   RETURN_IF_ERROR(SealWanted());
@@ -90,6 +93,8 @@ Status PackWriter::WriteGroup(const std::string& log, const std::vector<Job*>& j
   return index_->failure();
 }
 
+// The index learns of the chunks only after they are durable, and Cover comes last. So whatever a
+// crash keeps from the index lies beyond the covered bytes, where PackRecovery finds it.
 Status PackWriter::Append(const std::string& log, const std::vector<Job*>& jobs, OpenPack* open) {
   PackId pack{log, open->number};
   while (pack.number == 0 || (open->number == 0 && index_->FindPack(pack))) {

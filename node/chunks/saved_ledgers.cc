@@ -14,6 +14,9 @@ constexpr size_t kReferenceBytes = sizeof(Digest) + sizeof(uint64_t);
 
 }  // namespace
 
+// One atomic batch holds the references, the ends of their chunks' marks (chunk_rule.h) and the
+// ledger's position. So no crash leaves a chunk with neither a mark nor a reference. After a
+// truncation (`cut`), the references of the records beyond the position go.
 Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step,
             uint64_t ordered_to) {
   const RocksDatabase& db = index->db();
@@ -69,6 +72,7 @@ Result<LedgerStep> Load(ChunkIndex* index, const std::string& log) {
   }
   RETURN_IF_ERROR(saved.status());
   RETURN_IF_ERROR(held.status());
+  // Too many chunks are missing to keep them in memory. Then only their records are listed.
   if (references > kOpenChunksMax) return ledger;
   ledger.unread = {};
   for (auto& [document, chunks] : missing) {
@@ -101,6 +105,7 @@ Result<BlobStore::Named> NamedChunk(const RocksDatabase& db, const std::string& 
                                     std::string_view from) {
   const std::string prefix = keys::LogPrefix(log);
   PrefixScan saved(db, Family::kLedger, prefix);
+  // The search wraps around. The zero byte skips the key of the ledger's position.
   for (const std::string& start : {prefix + std::string(from), prefix + '\0'}) {
     saved.Seek(start);
     RETURN_IF_ERROR(saved.status());

@@ -26,7 +26,9 @@ constexpr int64_t kFoundInPackUs = INT64_MAX - 1;
 constexpr std::string_view kAskedMark = "asked";
 constexpr size_t kMarkNumberBytes = sizeof(uint64_t);
 
-// An earlier run that asks after a later one shows a second program, or a clock that was set back.
+// The claim of a chunk for which both have asked. If they may be two programs, it is empty, so that
+// neither can give the chunk up. An earlier run that asks after a later one shows a second program,
+// or a clock that was set back.
 blob::UploadClaim JointClaim(const blob::UploadClaim& before, const blob::UploadClaim& next) {
   if (before.uploader != next.uploader || next.run < before.run) return {};
   return std::max(before, next);
@@ -123,6 +125,7 @@ Status ChunkUploads::Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadCla
                          int64_t now_us) {
   unwanted_.erase(chunk);
   const auto heard = heard_.find(claim.uploader);
+  // A run older than the one that has given up may be a second program, as in JointClaim.
   if (claim.uploader == 0 || (heard != heard_.end() && claim.run < heard->second.abandon.claim.run))
     claim = {};
   ASSIGN_OR_RETURN(const std::optional<ChunkMark> before, shelf->MarkOf(chunk));
@@ -137,6 +140,8 @@ Status ChunkUploads::Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadCla
   return {};
 }
 
+// After an overflow, the next uploader to ask would look like the only one. So no claim counts
+// until all uploads that still wait have asked again.
 void ChunkUploads::Await(const Digest& chunk, blob::UploadClaim claim, int64_t now_us) {
   if (awaited_.size() >= kAwaitedChunksMax) {
     awaited_.clear();
@@ -297,6 +302,8 @@ Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Di
   });
 }
 
+// The candidates are collected without a lock, and `spare` may take long. So SweepThese checks each
+// of them again while it is reserved: an upload may have asked for it meanwhile.
 Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare) {
   std::vector<Digest> due, unnamed;
   RETURN_IF_ERROR(shelf->ForEachMark([&](const Digest& chunk, const ChunkMark& mark) {
@@ -309,6 +316,7 @@ Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks
   }));
   std::set<Digest> unneeded(unnamed.begin(), unnamed.end());
   if (spare && !unneeded.empty()) RETURN_IF_ERROR(spare(&unneeded));
+  // What remains in `unnamed` was spared, and gets a new week.
   std::erase_if(unnamed, [&unneeded](const Digest& chunk) { return unneeded.contains(chunk); });
   RETURN_IF_ERROR(shelf->ChangeEach(unnamed, [&](const Digest& chunk) -> Status {
     ASSIGN_OR_RETURN(const std::optional<ChunkMark> mark, shelf->MarkOf(chunk));

@@ -2,18 +2,27 @@
 // chunk_rule.h — garbage collection: when a site may delete a chunk. The node and the simulator
 // both call it, each with its own ChunkShelf.
 //
-// A chunk never goes while a record needs it: one in the ledger, one after it, or one in
-// quarantine. Between an upload's question and its record, only the chunk's *mark* protects it. A
-// chunk that no record needs goes for one of four causes:
+// An upload first *asks* which of its chunks the sites lack, then stores these, and only then
+// appends the record that names them. The *ledger* (ledger.h) lists which records name which chunk.
+//
+// Invariant: a chunk is never deleted while a record needs it, whether that record is in the
+// ledger, after it, or in quarantine. Until its record exists, a chunk is protected only by its
+// *mark*. That is a lease of one week: storing the chunk begins it, asking renews it, and the
+// ledger ends it when it takes the record. The mark also holds a *claim*, which says who has asked.
+// If only one uploader has, it can end the lease early, by giving the chunk up (blob::Abandon).
+//
+// A chunk that no record needs is deleted for one of four causes:
 //
 //   the week     nobody has stored it or asked for it for a week
 //   an erasure   its records are erased, and no upload has asked for it since the order
 //   given up     one uploader alone has asked for it and has given it up, and this site holds all
 //                records that the primary had then
-//   no space     only `import contents` has asked for it, and needed data lacks disk space
+//   no space     it was *carried* here on a disk (only `import contents` has asked for it), and
+//                needed data lacks disk space
 //
-// A chunk that was *found* in a pack may belong to a record that has not come back yet. So its week
-// begins only when the site has proven that it holds the records of the log.
+// A chunk is *found* if a pack has it and the index did not, as after the loss of the index. It may
+// belong to a record that has not come back yet. So its week begins only when the site has proven
+// that it holds the records of the log.
 //
 // Pure: the caller passes the time in. Thread-safety: none.
 #pragma once
@@ -36,9 +45,9 @@ namespace kembar {
 
 struct ReplicaStatus;
 
-// Says that a chunk waits for a record. docs/internals/formats.md has its bytes.
+// The lease of a chunk that waits for its record. docs/internals/formats.md has its bytes.
 struct ChunkMark {
-  int64_t since_us = 0;
+  int64_t since_us = 0;          // when its week began; chunk_rule.cc has the special values
   bool asked = false;            // an upload has asked for it while an erasure was open
   blob::UploadClaim claim = {};  // the newest one, if all who have asked are one uploader
   bool operator==(const ChunkMark&) const = default;
@@ -56,7 +65,7 @@ ChunkMark MarkOfFound(const std::optional<ChunkMark>& before, const ChunkMark& f
 // Whether this record takes the marks of its chunks away. `ordered_to` is as in ErasureNews.
 bool RecordEndsMarks(uint64_t index, uint64_t ordered_to);
 
-// The chunks of one log at one site. It decides nothing.
+// The storage of the chunks and marks of one log at one site. It decides nothing.
 class ChunkShelf {
  public:
   virtual ~ChunkShelf() = default;
@@ -98,7 +107,10 @@ struct SpaceOfLog {
 // wrong one, and a pack that loses all its chunks frees space without needing any.
 std::set<std::string> LogsThatGiveWay(const std::map<std::string, SpaceOfLog>& logs);
 
-// What a site remembers about the uploads of one log. A restart may forget all of it.
+// What a site remembers about the uploads of one log. Asking, the chunk's arrival and giving up may
+// reach a site in any order, and this class joins them into the chunk's mark. Its memory is
+// bounded, and a restart may forget all of it. A chunk about which it has forgotten waits for its
+// week.
 class ChunkUploads {
  public:
   // Whether an erasure is open, as in ErasureNews::notes_asks.
@@ -106,7 +118,7 @@ class ChunkUploads {
 
   // An upload asks for a chunk. Call this from ChangeEach, before the upload gets its answer.
   Status Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadClaim claim, int64_t now_us);
-  // True: the chunk is on its way for this very claim, so Ask would change nothing.
+  // True: the chunk is awaited for this very claim, so Ask would change nothing.
   bool HasAsked(const Digest& chunk, const blob::UploadClaim& claim) const;
   // The `fresh` for MarkOfStored. Call Stored when the chunk has its mark.
   ChunkMark FreshMark(const Digest& chunk, int64_t now_us) const;
@@ -115,10 +127,13 @@ class ChunkUploads {
   // it is here. Call this from ChangeEach.
   Status NoteUnwanted(ChunkShelf* shelf, const Digest& chunk);
 
+  // An uploader has given chunks up. Only its newest Abandon is kept, which covers the earlier
+  // ones.
   void Hear(blob::Abandon abandon, int64_t now_us);
   // Whether chunks may be here that were given up.
   bool has_given_up() const;
-  // Returns what may be swept now. If that sweep fails, call SweepAgain.
+  // Returns the Abandons that have waited a few seconds, and whose uploader's records are all here.
+  // If their sweep fails, call SweepAgain.
   std::vector<blob::Abandon> TakeDue(const RecordsHere& here, int64_t now_us);
   void SweepAgain();
 
@@ -142,7 +157,7 @@ class ChunkUploads {
   std::map<Digest, blob::UploadClaim> awaited_;
   int64_t unsure_until_us_ = 0;      // awaited_ was too large, and has forgotten who has asked
   std::map<uint64_t, Heard> heard_;  // by uploader
-  std::set<Digest> unwanted_;        // see NoteUnwanted; nobody has asked for them since
+  std::set<Digest> unwanted_;        // tombstones (NoteUnwanted); asking removes them
   bool came_late_ = false;           // one of these was stored after the last sweep
   bool has_carried_ = true;          // see TakeCarried
 };
@@ -150,7 +165,7 @@ class ChunkUploads {
 // One pass that deletes chunks.
 struct ChunkSweep {
   enum class Cause : uint8_t {
-    kWeek,
+    kWeek,  // the lease has expired
     kGivenUp,
     kNoSpace,
     kErasure,

@@ -52,6 +52,9 @@ Status NothingToErase(const std::string& path, const VersionsOfPath& found) {
 
 }  // namespace
 
+// The log says what the sites have done, and `own` what this site has stored itself. A primary can
+// write any record, so this site's signature and its deletion are taken from `own`. The exception
+// is `was_gone`: the contents were erased before this site could hold them.
 ErasureView ErasureCoordinator::ViewOf(const ErasureEntry& entry, const Order& order) const {
   const LocalErasure& own = order.own;
   ErasureView view;
@@ -189,6 +192,7 @@ Result<ErasurePlan> ErasureCoordinator::Plan(const std::string& path, int64_t ol
   std::ranges::sort(order.sites);
   ASSIGN_OR_RETURN(const VersionsOfPath found, FindVersionsOfPath(AsOf(order.size), path));
   ASSIGN_OR_RETURN(const std::vector<OwnCosignature> cosignatures, host_->Cosignatures());
+  // The age of a version is judged by this site's own cosignatures, not by the primary's clock.
   const uint64_t old_to =
       older_than_s == 0 ? order.size : HeldAt(cosignatures, facts_.wall_s - older_than_s);
   ErasurePlan plan;
@@ -268,6 +272,7 @@ Result<Draft> ErasureCoordinator::Sign(const std::string& id, const Digest& dige
                .payload = EncodeErasureSeal(seal)};
   RETURN_IF_ERROR(DecodeErasureSeal(record.payload).status());
   if (order.own.done) return record;
+  // The signature is stored here before its record leaves. Signing again does not restart the wait.
   LocalErasure own = order.own;
   if (own.person.empty() || own.digest != digest) {
     own.person = seal.person;

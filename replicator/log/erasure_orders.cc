@@ -34,6 +34,11 @@ bool ErasureOrders::Concerns(const RecordView& record) {
          record.package == kNoPackage && !IsIgnored(record);
 }
 
+// Each record may be forged, so a bad one is skipped, and the first good one of each act stays.
+// - An order counts only under the id that its own digest gives, so nobody can swap its content.
+//   The state of the log to which it refers must lie before it.
+// - A signature or a "done" counts only with its site's seal.
+// - A cancellation needs no seal, because it can only keep contents.
 void ErasureOrders::Take(const RecordView& record) {
   if (!Concerns(record)) return;
   const std::optional<ErasureItemName> name = ParseErasureItem(record.item);
@@ -136,6 +141,7 @@ Result<ErasureOrders> ReadErasureOrders(const Store& store, const std::string& l
   }));
   std::ranges::sort(records);
   if (records.empty()) return ErasureOrders({});
+  // The log's first control record has its UUID.
   ASSIGN_OR_RETURN(const auto controls, store.ControlFrames(log, 1, records.front()));
   if (controls.empty()) return Status(Code::kCorrupt, Msg("record {} begins no epoch", {1}));
   ASSIGN_OR_RETURN(const RecordView first, ViewRecord(controls.begin()->second));
