@@ -104,6 +104,7 @@ Status NodeParts::MakeLinks() {
                       .access = access.get()};
   ASSIGN_OR_RETURN(options.known, store->Peers());
   options.remember = std::bind_front(&RocksStore::SavePeer, store.get());
+  // To each part, a peer counts as connected only if its release knows that part's messages.
   options.on_link = [this](const std::string& peer, bool up) {
     const PeerView view = links->ViewOf(peer);
     const std::optional<Release> release = up ? view.release : std::nullopt;
@@ -184,6 +185,8 @@ void NodeParts::MakeErasureRunner() {
                                                    ledgers.get(), notary.get());
 }
 
+// The parts call each other in a circle. So the callbacks reach `links` and `repairs` through
+// `this`, although these are made last. No part may be started before this has returned.
 Status NodeParts::MakeEngine() {
   const auto send = [this](const std::string& peer, const std::string& log, auto message) {
     links->Send(peer, log, std::move(message));

@@ -67,6 +67,9 @@ void LinkCodec::Stream(std::string_view plain, std::string* packet) {
   }
 }
 
+// The packet does not state its plain size, so the buffer grows, but only to one byte beyond the
+// limit: that stops a decompression bomb. A full buffer may hide more output, so the packet is done
+// only when all input is read and space is left. A sender never ends its zstd frame (`hint == 0`).
 Result<std::string> LinkCodec::Unstream(std::string_view packed) {
   if (!in_) {
     in_.reset(ZSTD_createDCtx());

@@ -84,6 +84,7 @@ Result<pid_t> StartProgram(Program program) {
     posix_spawn_file_actions_addchdir_np(&files, program.directory.c_str());
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
+  // A child would inherit the signals that the calling thread has blocked.
   sigset_t none;
   sigemptyset(&none);
   posix_spawnattr_setsigmask(&attributes, &none);

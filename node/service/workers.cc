@@ -28,6 +28,9 @@ Workers::Workers(const char* name, size_t threads, Poller poller) : poller_(std:
 
 bool Workers::IsCurrent() const { return current_workers == this; }
 
+// Waking a poller costs a system call. So only the first caller that needs it before `polls_until_`
+// wakes it, and resets that time for the others. Loop sets the time under the lock, so no wake-up
+// is lost.
 bool Workers::MustWake(Clock::time_point due) {
   if (!poller_.poll) return true;
   if (due >= polls_until_) return false;  // most timers are cancelled, and wake nobody

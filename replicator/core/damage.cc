@@ -103,6 +103,9 @@ Result<merkle::Frontier> FrontierAt(const LogStore& store, const std::string& lo
       size, [&](uint8_t level, uint64_t offset) { return store.TreeNode(log, level, offset); });
 }
 
+// VisitStored stops at the first unreadable record. So each round of the loop checks one readable
+// run, notes the record that ended it, and goes on after that. The tree's edge before a run may be
+// lost too. Then only the leaves of that run can be checked.
 Result<CheckedRecords> CheckRecords(const LogStore& store, const std::string& log, uint64_t from,
                                     uint64_t to, size_t bytes_max) {
   CheckedRecords checked{.next = from};
@@ -122,6 +125,7 @@ Result<CheckedRecords> CheckRecords(const LogStore& store, const std::string& lo
     const Status read = store.VisitStored(log, first, to, check);
     if (read.ok()) break;
     if (read.code() != Code::kCorrupt) return read;
+    // A record that cannot be read may also lie beyond the end, if the log was truncated.
     checked.ended = store.TreeNode(log, 0, checked.next - 1).status().code() == Code::kNotFound;
     if (checked.ended) break;
     checked.damaged.Add(checked.next, checked.next);

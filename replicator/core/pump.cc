@@ -74,6 +74,7 @@ Status Pump::Create(const std::string& log, CreateLog order, Now now) {
   ASSIGN_OR_RETURN(std::unique_ptr<Slot> slot, MakeSlot(log, now));
   Slot* const made = slot.get();
   made->replica.Step(std::move(order), now);
+  // The replica has refused, and its last action is the reply that says why.
   if (!made->replica.is_primary()) return std::get<Reply>(made->replica.Flush(now).back()).status;
   Add(std::move(slot), now);
   Touch(made);
@@ -199,6 +200,7 @@ void Pump::MoveTick(Slot* slot, int64_t when_ms) {
 
 // ---- The end of a turn -------------------------------------------------------------------------
 
+// The writes of all logs leave in one call, so that they can share a sync (group commit).
 void Pump::Finish(Now now) {
   std::vector<LogWrite> writes;
   for (Slot* slot : std::exchange(touched_, {})) {
@@ -223,6 +225,8 @@ void Pump::Finish(Now now) {
         owner_->OnReply(slot->log, std::get<Reply>(action));
       }
     }
+    // The slot has just ticked, or it was resting. Its tick can only become earlier here, so a busy
+    // log cannot put off its own heartbeat.
     if (slot->tick->first > now.mono_ms + tick_ms_) {
       const int64_t pause_ms = slot->replica.Rests(now) ? options_.rest_ms() : tick_ms_;
       MoveTick(slot, std::min(slot->tick->first, now.mono_ms + pause_ms));

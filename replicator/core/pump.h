@@ -91,7 +91,7 @@ class Pump {
     Replica replica;
     bool touched = false;                               // stepped in this turn
     std::multimap<int64_t, Slot*>::iterator tick = {};  // this slot's entry in ticks_
-    uint64_t shown_commit = 0;
+    uint64_t shown_commit = 0;                          // what OnCommit was last told
     Invariants invariants;
     std::deque<size_t> unwritten = {};  // the bytes of each write that is not reported yet
   };
@@ -110,8 +110,9 @@ class Pump {
 
   std::map<std::string, std::unique_ptr<Slot>> slots_;
   std::map<std::string, Ticket> removing_;  // logs whose removal is not durable yet
+  // The slots that Finish must flush, each once (Slot::touched). So idle logs cost a turn nothing.
   std::vector<Slot*> touched_;
-  std::multimap<int64_t, Slot*> ticks_;  // by the time when they are due
+  std::multimap<int64_t, Slot*> ticks_;  // a timer queue, with exactly one entry for each slot
   int64_t ticked_ms_ = 0;
   std::set<std::string> connected_;
   CatchUpTurns turns_;

@@ -58,6 +58,9 @@ void RecordRepairer::Expedite() {
 
 // ---- Asking ------------------------------------------------------------------------------------
 
+// One attempt runs at a time, and asks one peer at a time, in round-robin order. A timeout doubles
+// the wait (exponential backoff), but does not exclude the peer, whose link may only be slow. When
+// every peer lacks the frame or has given wrong ones, the round skips these records.
 Result<std::optional<RecordRepairer::Ask>> RecordRepairer::Tick(
     int64_t now_ms, const std::vector<std::string>& peers) {
   const std::optional<Ask> nothing;
@@ -82,6 +85,8 @@ Result<std::optional<RecordRepairer::Ask>> RecordRepairer::Tick(
   return nothing;
 }
 
+// Begins an attempt at the next damaged record of this round. After the last one it begins the
+// pause before the next round, which doubles each time.
 Status RecordRepairer::Begin(int64_t now_ms) {
   for (uint64_t target = damaged_.After(cursor_); target != 0; target = damaged_.After(cursor_)) {
     // The log may have been truncated since the damage was found.
@@ -120,6 +125,9 @@ void RecordRepairer::Skip(bool whole_range) {
 
 // ---- Proving -----------------------------------------------------------------------------------
 
+// Only an answer that continues the attempt counts, so late and repeated ones do no harm. A failed
+// proof does not show whose frames were wrong. It excludes the first giver and starts again, so
+// each failure leaves fewer nodes to try.
 std::optional<LogWrite> RecordRepairer::OnAnswer(const std::string& peer,
                                                  const RecordRepairAnswer& answer) {
   if (!attempt_ || answer.first_index != attempt_->next() || attempt_->wrong.contains(peer)) {

@@ -69,6 +69,9 @@ void JudgeEnds(const std::vector<NodeFact>& promises, Completeness* result) {
       ++sound;
     }
   }
+  // Quorum intersection: in max-protection, each acknowledged record is at the primary and at
+  // RequiredMirrors others. If the sound members cannot all lie outside that set, one of them has
+  // it.
   const bool waits = control.config.mode == Mode::kMaxProtection;
   if (waits && sound + control.config.RequiredMirrors() >= control.config.members.size()) return;
   for (const std::string& name : lost) {
@@ -332,6 +335,7 @@ Config NextConfig(const Config& latest, const Request& request) {
 
 std::string AssuranceOf(const Request& request, const Completeness& proof) {
   const auto named = [&](const std::string& name) { return request.without.contains(name); };
+  // The operator's word can remove only one doubt: that about silent nodes which he has named.
   if (proof.silent.empty() || proof.doubts.size() != 1) return "";
   if (!std::ranges::all_of(proof.silent, named)) return "";
   return Join(proof.silent, " and ") + " did not go on without " + request.to +
@@ -343,6 +347,9 @@ std::string DiskAssuranceOf(const Plan& plan) {
   return "the disk of " + Join(plan.unconfirmed, " and of ") + " is not an old copy or a snapshot";
 }
 
+// The membership and the old primary are those that the most advanced node knows, because the
+// candidate may have missed a change. The outlook assumes that each node of the log that answers
+// will promise. The proposer judges again when it has the real promises.
 Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request) {
   RETURN_IF_ERROR(CheckAllowed(nodes, request));
   const NodeFact* latest = MostAdvanced(nodes);
@@ -369,6 +376,8 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   plan.old_primary_answers = Answers(old_primary) && old_primary->is_primary;
   if (!Answers(old_primary)) plan.unconfirmed = WithoutContact(expected);
   plan.candidate_stopped = !FindNode(nodes, request.to)->held.alarm.empty();
+  // A failover to the working primary makes sense only to leave nodes out, to accept a loss, or to
+  // outbid a promise for which the others refuse it.
   const bool stays = plan.old_primary == request.to;
   if (plan.old_primary_answers && stays && request.without.empty() && !request.accept_loss &&
       !IsRefused(*old_primary, nodes)) {

@@ -325,6 +325,8 @@ Proposer::Next Proposer::FailOvertaken(const std::string& primary, uint64_t epoc
                Msg("see kembarctl status")});
 }
 
+// The nodes that have promised are fenced: they take no more records of the old epoch. So their
+// logs cannot grow, and the loss is judged again from that, whatever the plan expected.
 Proposer::Next Proposer::OnPromises() {
   const NodeFact* latest = MostAdvanced(promises_);
   if (latest == nullptr) return Fail({Code::kInternal, Msg("no promise holds a record")});
@@ -340,6 +342,8 @@ Proposer::Next Proposer::OnPromises() {
     state_.assurance.clear();
     return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted);
   }
+  // Another operator's failover has ended meanwhile, and our promises have fenced its primary. If
+  // our candidate may lack its records, the log goes back to it.
   const bool overtaken = EpochNumber(latest->held.history.LastEpoch()) > EpochNumber(old_epoch_);
   if (overtaken && !proof.records_proven && latest->held.control.primary != candidate_) {
     return HandBack(*latest);

@@ -63,6 +63,7 @@ void Window::Acknowledged(const Flight& flight, int64_t now_us) {
   if (flight.in_flight / kFastBytesPerUs >= static_cast<size_t>(trip_us)) {
     fast_until_us_ = now_us + kFastForUs;
   }
+  // A windowed minimum over two periods, so that the round trip of an earlier route is forgotten.
   if (now_us >= period_ends_us_) {
     shortest_before_us_ = std::exchange(shortest_us_, INT64_MAX);
     period_ends_us_ = now_us + kPeriodUs;
@@ -104,6 +105,9 @@ double Window::QueueWantedUs() const {
          std::clamp(UnexplainedUs(), 0.0, 1.5 * ShortestUs());
 }
 
+// Ends a step outside a test. With hardly any queue, the window grows, and faster with each such
+// step. A test begins if one is due, if the queue seems much too long, or if fast growth has just
+// met a queue. Otherwise the window moves half the distance to the wanted queue.
 void Window::Adjust(const Means& means, int64_t now_us) {
   const double trip_us = means.trip_us;
   if (base_us_ == 0) {

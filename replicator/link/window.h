@@ -5,6 +5,9 @@
 // the link. A new record waits in that queue, wherever it is: in gRPC, in the kernel or in a
 // router.
 //
+// This is delay-based congestion control with pacing. Like TCP Vegas it reads the queue from the
+// round trip, and like BBR it drains that queue now and then to measure the link without it.
+//
 // The window changes in steps. Each step measures the mean round trip of about one window of bytes.
 // What exceeds the *base*, the round trip without our own queue, is taken for the queue. But
 // jitter, loss, busy CPUs and other traffic lengthen a round trip too, and sending less does not
