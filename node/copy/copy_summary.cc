@@ -65,6 +65,7 @@ std::optional<CopySummary> DecodeCopySummary(std::string_view bytes) {
   }
   const uint64_t records = in.U64();
   const std::vector<Digest> edge = ReadSummaryDigests(&in);
+  // LoadFrontier asks for the nodes in the order of edge(). It must ask for exactly these.
   size_t taken = 0;
   Result<merkle::Frontier> tree = merkle::LoadFrontier(records, [&](uint8_t, uint64_t) {
     return Result<Digest>(taken++ < edge.size() ? edge[taken - 1] : Digest{});

@@ -18,7 +18,7 @@
 
 namespace kembar {
 
-// Whoever writes to a file changes its stamp.
+// Whoever writes to a file changes its stamp. A summary counts only while both stamps are the same.
 struct FileStamp {
   uint64_t bytes = 0;
   int64_t modified_ns = 0, changed_ns = 0;
@@ -28,7 +28,7 @@ struct FileStamp {
 struct CopySummary {
   int64_t read_whole_us = 0;  // when the whole copy was last read from the disk
   FileStamp records, chunks;
-  merkle::Frontier tree;
+  merkle::Frontier tree;  // this and the rest are the state of a LogCopy (log_copy.h)
   Digest last_leaf{};
   bool root_known = true;
   std::map<uint64_t, uint64_t> gaps;

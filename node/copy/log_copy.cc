@@ -268,6 +268,9 @@ Status LogCopy::ReadErasures(ErasureOrders* orders) {
   });
 }
 
+// `theirs` is the node's Merkle tree. It begins at LOG.end if the copy still matches that, or else
+// at the first record. Equal roots prove the copy sound. Unequal ones mean damage or another
+// history, and only a damaged copy may be replaced.
 Result<bool> LogCopy::CheckAgainst(
     const std::function<Status(uint64_t from, const EachFrame& each)>& read) {
   const bool whole = CheckEnd().ok();
@@ -355,6 +358,8 @@ Status LogCopy::AddChunk(const Digest& digest, std::string_view chunk) {
   return {};
 }
 
+// LOG.end is the commit record, so it is written last. A rewritten LOG.records replaces the old
+// file by an atomic rename, and only if it has at least the records that the last export had.
 Status LogCopy::Sync() {
   for (File* file : {&records_, &chunks_}) {
     RETURN_IF_ERROR(Cut(file));
@@ -374,6 +379,8 @@ Status LogCopy::Sync() {
                                   std::to_string(kCopyFormat) + "\n");
 }
 
+// The next export trusts the summary instead of reading the files. So it is written only after the
+// disk has given back what was added: the hash chain of the parts must come out as in AddPart.
 Status LogCopy::ReadBack(int64_t now_us) {
   for (const File* file : {&records_, &chunks_}) {
     DropCachedPages(file->fd);
@@ -400,6 +407,7 @@ Status LogCopy::ReadBack(int64_t now_us) {
   summary.erased = erased_;
   summary.missing = Missing();
   summary.held.reserve(held_before_.size() + held_.size());
+  // Merges the two sorted lists.
   auto older = held_before_.cbegin();
   for (const auto& added : held_) {
     const auto next = std::lower_bound(older, held_before_.cend(), added.first);

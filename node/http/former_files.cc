@@ -19,6 +19,8 @@ std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Page
     const auto now = std::ranges::find(documents, file.newest, &ShownDocument::index);
     ShownDocument named{{.item = file.item, .name = file.name}};
     if (now != documents.end()) named.unnamed = now->unnamed;
+    // A reader who sees only some packages must not learn about a file that others share. For such
+    // a file, only its end is kept.
     named.foreign =
         !access.reader.SeesAll() && (file.shared || (now != documents.end() && now->foreign));
     ShownFormerFile& one = shown.emplace_back();
@@ -33,6 +35,7 @@ std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Page
       one.size = BytesText(file.size, wording.language);
       one.sha256 = ToHex(file.sha256);
     }
+    // Only `one.name` may be shown, so the real names do not leave this function.
     file.item = file.name = "";
     one.file = std::move(file);
   }

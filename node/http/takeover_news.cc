@@ -37,6 +37,8 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
     if (one.kind == Spoiled::Kind::kShrunk) news->lacking.insert(one.package);
     shortfall.incomplete.push_back({one.package, one.files});
   }
+  // A file that was lacked at the takeover and is deleted by now does not show in its package's
+  // state. So the package is listed here.
   for (const LackedFiles& one : shortfall.incomplete) {
     RETURN_IF_ERROR(access.Rules().CheckTime());
     for (const std::string& path : one.files) {

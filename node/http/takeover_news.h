@@ -17,7 +17,8 @@
 namespace kembar {
 
 struct TakeoverNews {
-  // It is news for 30 days, and for as long as this site is alone. `only`: as above.
+  // It is news for 30 days, and for as long as this site is alone. `only` limits it to
+  // one package; empty: all.
   static TakeoverNews Of(const LogAccess& access, const std::string& only = {});
 
   bool MayLack(const PackageInfo& package) const { return lacking.contains(package.package); }

@@ -18,6 +18,8 @@ Language ReaderLanguage() {
 
 Msg TimestampMsg(int64_t time_us) { return TimestampMsg(time_us, ReaderNowUs()); }
 
+// The command-line parser gives finished English sentences. Matching them against its patterns
+// recovers the values, so that they can be translated. The first pattern that fits counts.
 Msg ParserMsg(std::string_view english) {
   static constexpr MsgPattern kOfParser[] = {
       MsgPattern("A subcommand is required"),

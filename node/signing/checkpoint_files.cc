@@ -118,6 +118,7 @@ std::optional<SiteKeys> CheckpointFiles::LoadKeys(const std::string& name) {
              damaged.ok() ? "it is damaged" : damaged.status().ToString());
     return std::nullopt;
   }
+  // The public keys are kept even if the node has another name by now, because old notes need them.
   SiteKeys keys = KeysOfSeeds(lines["name"], lines["signing"], lines["cosigning"], OwnPublicKeys());
   state_.Set(kOwnKeysName, KeyLinesOf(keys.all));
   if (lines["name"] != name) return std::nullopt;

@@ -2,6 +2,9 @@
 // checkpoint_files.h — the folder DATA/checkpoints: a node's private keys, and for each log the
 // state of its signatures, the public keys and the kept notes (docs/internals/formats.md).
 //
+// A *note* is a signed checkpoint (replicator/log/note.h). A change of the state, the public keys
+// or the new notes is durable only after Sync.
+//
 // The state and the new notes of all logs are in one file, so that a hub syncs once for all of
 // them. Older notes move into one file for each log.
 //

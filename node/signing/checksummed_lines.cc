@@ -100,6 +100,9 @@ void ChecksummedMap::Set(const std::string& name, std::string value) {
   }
 }
 
+// An append-only log with compaction: the file is rewritten when it has about doubled, so a change
+// costs amortised constant work. `file_` is taken out first and put back only on success. So after
+// an error, when the end of the file is unknown, the next call rewrites it.
 Status ChecksummedMap::Sync() {
   if (!behind_) return {};
   std::string lines = std::exchange(unwritten_, {});

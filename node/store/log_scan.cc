@@ -60,6 +60,7 @@ std::string BlockWriter::Take() {
   return block;
 }
 
+// Record `index` completes one subtree for each power of two that divides it.
 size_t HashesOf(uint64_t index) { return 1 + static_cast<size_t>(std::countr_zero(index)); }
 
 LogScan::LogScan(const DatabaseView& view, const std::string& log, bool with_frames)
@@ -158,6 +159,7 @@ merkle::NodeReader TreeReader(const DatabaseView& view, const std::string& log, 
     if (level > 63 || offset >= (last_index >> level)) {
       return Status(Code::kNotFound, Msg("{}: the log ends before it", {location()}));
     }
+    // A node is stored with the last record below it.
     const uint64_t last_leaf = (offset + 1) << level;
     scan->Seek(last_leaf);
     if (const Status found = scan->Expect(last_leaf); !found.ok()) {

@@ -72,6 +72,8 @@ Result<std::unique_ptr<LostEnds>> LostEnds::BeforeRecovery(const std::string& di
   ends->Load();
   ASSIGN_OR_RETURN(const auto wals, WalsIn(dir));
   if (salvage) RETURN_IF_ERROR(KeepWals(dir, now_us));
+  // The recovery will make the database look sound. So the loss is written down first, and a crash
+  // before Add cannot hide it.
   if (salvage || wals.empty()) {
     RETURN_IF_ERROR(ends->BeginAt(kSurelyLost));
     ends->written_ = kSurelyLost;

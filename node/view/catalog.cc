@@ -111,6 +111,7 @@ Result<SharedTenders> PackageCatalog::Earlier(const std::string& log, uint64_t a
     thread_.Run([this, key, entry] { Read(key, entry); });
   }
   const uint64_t wanted = entry->asked, before = entry->ended;
+  // After a slow reading the caller takes its result, and does not wait for a second one.
   const auto is_slow = [&] { return entry->ended > before && entry->took_ms >= kSlowListMs; };
   while (entry->ended < wanted && !is_slow() && !stopping_ && ended_.WaitUntil(&lock, until)) {
   }
@@ -146,6 +147,8 @@ Result<SharedTenders> PackageCatalog::ReadList(const Key& key) const {
   return Current(context, settings, kPatientWaitMs);
 }
 
+// Evicts the least recently used lists. An entry with a pending reading stays, and so does the one
+// that was used last, however large it is.
 void PackageCatalog::EvictLists() {
   std::multimap<int64_t, Key, std::greater<>> by_use;
   for (const auto& [key, entry] : entries_) {

@@ -60,6 +60,8 @@ class PackageCatalog {
 
  private:
   using Key = std::pair<std::string, uint64_t>;  // the log, and as_of
+  // Callers share readings (request coalescing): ended <= begun <= asked <= begun + 1, so at most
+  // one reading of a key waits for the thread.
   struct Entry {
     SharedTenders list;
     Status failure;                 // of the last reading

@@ -38,6 +38,9 @@ void CommitFollower::Reread(const std::string& log) {
   reread_.insert(log);
 }
 
+// One round over the logs that are due. The engine reports a change only once, so a log that has
+// failed or has more to read must put itself into `due_` again. Each round gives a log one turn, so
+// a long catch-up does not starve the others.
 void CommitFollower::Run() {
   bool more = false;
   std::map<std::string, Status> failed;
@@ -149,6 +152,7 @@ Result<bool> CommitFollower::Turn(const std::string& log, bool compare) {
       std::move(some.begin(), some.end(), std::back_inserter(records));
     }
     for (Fold* fold : folds) {
+      // A fold takes records only if they continue the very history that it has applied.
       if (fold->applied(log).root != batches->front()->prev_root) {
         due_[log] = true;  // the next turn compares and rewinds it
         more = true;

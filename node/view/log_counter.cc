@@ -80,12 +80,17 @@ class StateCounter {
 
   const InventoryScope& scope_;
   PackageCounts counts_;
+  // The subjects of the alarm (gaps.h), by the record since which they are lacked, the newest
+  // first. UINT64_MAX puts one at the front.
   std::multimap<uint64_t, std::string, std::greater<>> lacks_;
   std::vector<std::string> unassigned_;
 };
 
 }  // namespace
 
+// A count is incremental, in three stages. Each is skipped if its inputs are as they were: the
+// summaries follow the new records, the packages are judged against what the sites hold (`judged_`
+// is the scope of the last count), and the loose items, which belong to no package, are counted.
 Result<std::optional<LogCount>> LogCounter::Count(const ReplicaStatus& status, CountInputs inputs,
                                                   SummaryChanges changes,
                                                   int64_t loose_pause_factor) {

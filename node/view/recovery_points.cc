@@ -242,6 +242,9 @@ int64_t ReportStaleMs(int64_t source_silence_ms) {
   return std::max(source_silence_ms / 20, kRecoveryPointStaleMs);
 }
 
+// A source counts as soon as the log has any sign of its agent, even without a report. Otherwise
+// the other sources alone would give too late a time. It stops counting if it was retired after its
+// newest report.
 Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64_t as_of) {
   std::set<std::string> sources;
   for (const std::string prefix :

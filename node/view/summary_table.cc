@@ -133,6 +133,7 @@ std::optional<SummaryHeader> DecodeSummaryHeader(std::string_view bytes) {
   if (decoder.in.U8() != kSummariesFormat) return std::nullopt;
   SummaryHeader header;
   CodeSummaryHeader(decoder, header);
+  // Encoding it again checks its length and its checksum at once.
   if (EncodeSummaryHeader(header) != bytes) return std::nullopt;
   return header;
 }
@@ -159,6 +160,9 @@ Result<std::optional<SummaryHeader>> SummaryTable::Header() const {
   return DecodeSummaryHeader(bytes.value_or(""));
 }
 
+// One scan in the order of the keys: "discarded", the header, the summaries, the row keys. If the
+// first key is no readable header, there is no table. The checksum is a sum, so that a writer can
+// update it for one package. It can be checked only at the end, after `each` has seen everything.
 Result<bool> SummaryTable::Read(const Accept& accept, const Visitor& each,
                                 const RowKeysVisitor& row_keys) {
   std::optional<SummaryHeader> header;

@@ -155,6 +155,8 @@ bool HasTextOf(const PackageSearch& search, const std::string& text) {
 
 }  // namespace
 
+// The stored summaries may be behind the log. Those that no later record touches are taken as they
+// are, and the others are made again. Nothing: the table is unusable, or a full pass is cheaper.
 Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContext& context,
                                                              const PageSettings& settings,
                                                              const std::function<bool()>& go_on) {
