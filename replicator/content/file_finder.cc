@@ -107,6 +107,8 @@ Status FileFinder::ReadPayloads(std::vector<Listed>* listed, const EachPayload& 
   return PickPayloads(store_, log_, indices, each);
 }
 
+// A step keeps ids instead of names, so that those of a whole log fit into memory. Until all is
+// read, `items_` keeps the names too, because a look-up in the index needs them.
 void FileFinder::AddSteps(const Listed& listed, const std::string_view* payload,
                           std::deque<Step>* steps) {
   const auto add = [&](Step::Kind kind, NameId target) -> Step& {
@@ -297,6 +299,8 @@ Result<uint64_t> FileFinder::NewestDeletion(NameId id) {
   return found == all_deletions_->end() ? 0 : found->second;
 }
 
+// Lists the files to which a watched step leads. A deleted file counts only if it was deleted after
+// the row began to name it.
 Status FileFinder::Watch(const Step& step, FilesOfPackage* files) {
   std::vector<Step> lasts = {step};
   if (step.kind == Step::kWatchedNumber) {
@@ -339,6 +343,8 @@ Result<FileEnd> FileFinder::EndAt(const Step& step, FileEnd way) {
   return way;
 }
 
+// A breadth-first search from the package's holder (file_walk.h). `read` fetches the steps of one
+// level. `take` continues a way at a number, or ends it at a file or a folder.
 Result<FilesOfPackage> FileFinder::Follow(const std::string& package) {
   FilesOfPackage files{.holders = {HolderOfPackage(package)}};
   if (!has_attachments_) {

@@ -141,6 +141,7 @@ Result<Record> ReadRecord(const LogStore& store, const std::string& log, uint64_
       });
   if (read.ok()) return record;
   if (read.code() != Code::kCorrupt) return read;
+  // The store has a second copy of each control record.
   const auto copy = store.ControlFrames(log, index, index);
   return copy.ok() && !copy->empty() ? DecodeRecord(copy->begin()->second) : read;
 }
@@ -154,6 +155,8 @@ Result<uint64_t> FindBatch(const Store& store, const std::string& log, const std
     return Status(Code::kGap, Msg("{} was never appended here, and later ones were", {place}),
                   hint);
   }
+  // A retry is idempotent only if it repeats the same batch. The batch is read backwards, up to one
+  // record more than was sent, so that a longer batch does not pass for it.
   std::vector<Draft> held;
   for (uint64_t index = last; index > 0 && held.size() <= drafts.size(); --index) {
     ASSIGN_OR_RETURN(Record record, ReadRecord(store, log, index));

@@ -53,6 +53,12 @@ const LoggedContent* FirstWholeContent(const LoggedContents& contents, uint64_t 
 
 }  // namespace
 
+// The first of these that exists is chosen:
+// 1. The newest content that a row's hash proves, even if it came after the last good record.
+// 2. The content at the last good record, if it was whole then.
+// 3. The first whole upload after that record, or else its newest part. It is `unproven`. If this
+//    office's rows name files, a new file that no row names gets none.
+// 4. Whatever the path had at the last good record, which may be nothing.
 std::optional<GoodVersion> ChooseGoodVersion(std::vector<LoggedVersion> versions,
                                              const std::vector<StatedFile>& stated,
                                              const GoodFilesRule& rule) {
@@ -76,6 +82,7 @@ std::optional<GoodVersion> ChooseGoodVersion(std::vector<LoggedVersion> versions
     good.unproven = upload != nullptr;
     if (upload != nullptr) chosen = upload;
   }
+  // The same bytes in a newer version need not be set back.
   if (chosen != nullptr && logged != nullptr && chosen->document.sha256 == logged->document.sha256)
     chosen = logged;
   if (chosen != nullptr) good.content = *chosen;

@@ -187,6 +187,7 @@ class InconsistencyFinder {
 
   // The end of the last transaction before the document was lost. It is lost at the record `lost`.
   // 0: there is none, or it was lost at the recovery point already.
+  // It is a binary search, so it assumes that the document stays lost once it is.
   Result<uint64_t> BeforeLoss(const std::string& name, uint64_t lost) {
     if (lost <= safe_) return uint64_t{0};
     ASSIGN_OR_RETURN(const bool always, IsLostAt(name, safe_));
@@ -245,6 +246,7 @@ class InconsistencyFinder {
     return displaced;
   }
 
+  // No content fits. Rolling the rows back helps only if the document has displaced something.
   Result<bool> FindEarlierRows(const NeededDocument& document) {
     ASSIGN_OR_RETURN(const uint64_t before, BeforeAllLosses(document));
     if (before == 0) return false;

@@ -38,6 +38,8 @@ Result<HeldCheckpoint> VerifyHeld(const BytesWithPath& tied, std::span<const Not
   return HeldCheckpoint{{std::move(parsed.checkpoint), *std::move(good)}, *held_us};
 }
 
+// Each checkpoint needs the signatures of two institutions, and a Merkle consistency proof that the
+// last one extends it.
 Status VerifyCheckpoints(std::span<const NoteKey> keys, Verified* out) {
   const std::vector<BytesWithPath>& all = out->file->checkpoints;
   if (all.empty()) return {Code::kInvalid, Msg("it has no checkpoint")};
@@ -60,6 +62,8 @@ Status VerifyCheckpoints(std::span<const NoteKey> keys, Verified* out) {
   return {};
 }
 
+// Each record needs a Merkle inclusion proof against the last checkpoint. A withheld entry has
+// none: it rests on the maker's signature alone.
 Status VerifyRecords(Verified* out) {
   const Checkpoint& last = out->checkpoints.back().checkpoint;
   const ProofFile& file = *out->file;

@@ -117,6 +117,8 @@ const TableRecord* SchemaHistory::NextEnd(const TableName& name, uint64_t index)
 const TableRecord* SchemaHistory::RecordOfRow(const TableName& name,
                                               const std::vector<std::string>& columns,
                                               uint64_t index, uint64_t until) const {
+  // Of the records with these columns, the newest one before the row counts, or a copy up to
+  // `until`, because a copy writes its rows ahead of its record. Failing both, the oldest one does.
   const TableRecord* best = nullptr;
   for (const TableRecord& record : Of(name)) {
     const bool holds = record.index < index || (record.index <= until && record.is_copy());
@@ -159,6 +161,7 @@ TableLineage SchemaHistory::LineageOf(const std::set<TableId>& tables) const {
       course.copy = copy;
   }
   for (const TableName& name : names) {
+    // Other tables may have had this name in between. Their records, and deletions, end a run.
     const Records all = Of(name);
     size_t first = 0;
     for (size_t i = 0; i < all.size(); ++i) {

@@ -2,7 +2,9 @@
 // history.h — the schema history in a log: the names of each table, its shape at an index, its last
 // whole copy, and its open mark.
 //
-// A *copy* says that the log has all rows of the table. A *mark* says that the table awaits a copy.
+// Each version of a table's item is a copy, a mark or a deletion. A *copy* says that the log has
+// all rows of the table. A *mark* says that the table awaits a copy. Items are named after their
+// tables, so a renamed table has records under several names, which only its identity joins.
 //
 // Pure. Take and Shorten end the life of the pointers and spans that it has returned.
 #pragma once

@@ -39,6 +39,7 @@ Result<ChosenPackage> ChoosePackage(const std::vector<PackageCandidate>& candida
     return Status(Code::kNotFound, Msg("there is no package {}", {typed}),
                   Msg("kembarctl package find WORD"));
   }
+  // TypedAs is ordered by precedence. Only a tie in the best kind of match is ambiguous.
   const auto& [best, labels] = *fitting.begin();
   if (labels.size() > 1) {
     return Status(Code::kInvalid,

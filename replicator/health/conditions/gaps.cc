@@ -173,7 +173,8 @@ void AcceptedGaps::Add(const GapConsent& acceptance) {
 
 std::vector<Alarm> AcceptedGaps::Split(const Alarm& alarm) const {
   if (InfoOf(alarm.condition).demand != Demand::kActOrAccept) return {alarm};
-  std::map<std::pair<std::string, std::string>, std::vector<std::string>> parts;  // by the word
+  // The subjects by person and reason. Those that nobody has accepted have the empty pair.
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> parts;
   for (std::string& subject : SubjectsOrWhole(alarm)) {
     const auto gap = IsLackedHere(subject) ? gaps_.end() : gaps_.find(GapName(alarm, subject));
     const Consent open;

@@ -161,6 +161,7 @@ void TakeoverHistory::Take(std::string_view item, std::string_view payload, int6
     record.time_us = time_us;
     const uint64_t key = record.stopped_at;
     takeovers[key] = std::move(record);
+    // An unreadable record may have told of late data, so it is shown as unexamined.
   } catch (const HistoryJson::exception&) {
     finds[std::string(item)] = {.where = std::string(item),
                                 .unexamined = Msg("its record cannot be read").English()};
@@ -223,6 +224,7 @@ std::set<std::string> TakeoverHistory::UnfinishedSites() const {
   std::set<std::string> sites;
   for (const auto& [item, quarantined] : finds) {
     if (quarantined.source != kQuarantineFind) continue;
+    // Replays the takeovers since the quarantine: SPSE has left its site, and has not come back.
     bool has_left = false;
     for (const auto& [stopped_at, takeover] : takeovers) {
       if (stopped_at < quarantined.parted_at) continue;

@@ -69,16 +69,17 @@ struct LatePackage {
   bool operator==(const LatePackage&) const = default;
 };
 
-// What one database, folder or quarantine holds beyond the log.
+// A *find*: what one database, folder or quarantine holds beyond the log. It is *late* data, which
+// the old server had accepted but the takeover did not bring.
 struct LateFind {
-  uint64_t parted_at = 0;       // the last record that the place and the log share
+  uint64_t parted_at = 0;       // the last record that the source and the log share
   std::string source = {};      // or kQuarantineFind
   std::string site = {};        // its people are warned; empty: those of the primary site
   std::string where = {};       // the data lies there now
   bool given_up = false;        // a takeover has begun to replace it, so this is the last check
   std::string unexamined = {};  // why it could not be compared; empty: it was
   std::map<std::string, LatePackage> packages = {};
-  // The place is a copy of one that is still recorded, so no takeover has left this data behind.
+  // The source is a copy of one that is still recorded, so no takeover has left this data behind.
   bool of_clone = false;
 
   void Add(const std::string& package, bool is_file, const std::string& name);
@@ -102,7 +103,7 @@ struct TakeoverHistory {
   std::map<std::string, LateEntry> Late() const;
   // The same history, with only the finds of clones, or with only the others.
   TakeoverHistory Part(bool of_clones) const;
-  // One sentence for each place that could not be compared, and for each of `UnfinishedSites`.
+  // One sentence for each source that could not be compared, and for each of `UnfinishedSites`.
   std::vector<Msg> Unexamined() const;
   // SPSE has left these sites, and only their quarantine tells of late data. Their database and
   // folder may hold more, and SPSE may still work there.
