@@ -262,6 +262,7 @@ Status ChunkCollector::ReplaceSomePacks() {
   if (next == wasteful.end()) next = wasteful.begin();
   const std::string log = replaced_log_ = next->log;
   // An erasure may empty hundreds of packs. All of these go at once, but only a few are copied.
+  // The scan leaves in `unused` the packs without a live chunk, and puts those to copy in `packs`.
   std::set<uint64_t> unused, packs;
   for (; next != wasteful.end() && next->log == log; ++next) {
     RETURN_IF_ERROR(parts_.writer->Seal(*next));
@@ -331,6 +332,8 @@ Status ChunkCollector::Move(std::vector<HeldChunk> chunks) {
   return {};
 }
 
+// Optimistic concurrency: the chunks are read without a reservation, and only those that are still
+// at the same location afterwards are moved.
 Status ChunkCollector::MoveGroup(std::span<const HeldChunk> chunks) {
   std::deque<std::string> contents;
   std::set<ChunkId> ids;

@@ -81,6 +81,8 @@ class LocalPacks final : public PackStore {
     return error ? FileError(Msg("list {}", {dir_}), error) : Status();
   }
 
+  // A failed write is undone, so that the pack ends where the caller believes and a full disk can
+  // be retried. If the undo or a sync fails, the content is unknown, and the error is kIo.
   Status Append(const PackId& pack, uint64_t offset,
                 std::span<const std::string_view> parts) override {
     const std::string path = OpenPath(pack);
@@ -104,6 +106,7 @@ class LocalPacks final : public PackStore {
     return {};
   }
 
+  // The rename is the commit point. It is idempotent: a pack that is sealed or gone is no error.
   Status Seal(const PackId& pack) override {
     const std::string path = OpenPath(pack);
     const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));

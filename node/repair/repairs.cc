@@ -129,6 +129,9 @@ void Repairs::Note(const Status& status) {
 
 // ---- Finding -----------------------------------------------------------------------------------
 
+// A reconciliation loop: each step starts from what is known now, so one that fails is simply tried
+// at the next turn. Damage is published and saved before the slow steps begin. The *evidence*,
+// which is the copies of damaged files, is deleted only when nothing is left to repair.
 void Repairs::Turn() {
   std::erase_if(logs_, [this](const auto& log) { return !engine_->Holds(log.first); });
   Note(RescueFiles());
@@ -264,6 +267,8 @@ Status Repairs::FindDocuments() {
   return {};
 }
 
+// A package is affected if it has a damaged record, or needs a document of another package that is
+// damaged. The first are found in the index, and the second by a pass over all packages.
 Status Repairs::Name(const std::string& name, Log* log) {
   const IndexRanges& records = log->repairer.damaged();
   const bool same = records == log->named_records && log->documents == log->named_documents;
@@ -322,6 +327,7 @@ Status Repairs::RepairRecords(const std::string& name, Log* log) {
           RecordRepairRequest{status.control.log_uuid, ask->first_index, ask->last_index});
     }
   }
+  // The index and the folds catch up once after a round, not after each repaired record.
   if (!log->reread || (log->repairer.busy() && !log->repairer.damaged().empty())) return {};
   if (store_->IndexedTo(name)) return {};
   RETURN_IF_ERROR(store_->IndexRepaired(name));

@@ -4,11 +4,10 @@
 //   1. The stores note what a reader, a compaction or the scrub could not read.
 //   2. A damaged file is rescued (node/store/rescue.h). That turns its bad blocks into gaps.
 //   3. A RecordRepairer (replicator/core/record_repairer.h) fills a gap with records of another
-//   node. A
-//      damaged chunk counts as missing, and comes like any other. The index is made again.
+//      node. A damaged chunk counts as missing, and comes like any other. The index is made again.
 //
-// Meanwhile it knows what is damaged, and of which packages. It keeps that in the file DATA/damage,
-// and tells the other nodes of the log.
+// Meanwhile it knows what is damaged, and of which packages; finding these is called *naming*. It
+// keeps the damaged ranges in the file DATA/damage, and tells the other nodes of the log.
 //
 // Thread-safety: every method from any thread; Start and Stop by one.
 #pragma once

@@ -176,6 +176,8 @@ void Listener::Accept() {
   waiting_[address].push_back(std::move(fd));
 }
 
+// A token bucket with a burst of one second, which the addresses share in round-robin order. An
+// address gets its newest connection, whose client is the least likely to have given up.
 int Listener::HandOver() {
   while (!waiting_.empty()) {
     const int64_t now_us = MonoUs();

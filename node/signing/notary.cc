@@ -121,6 +121,9 @@ SigningFacts CheckpointNotary::FactsOf(const std::string& log, const ReplicaStat
 
 // ---- Rounds ------------------------------------------------------------------------------------
 
+// Write-ahead rule: a node that forgot a signature in a crash could sign a contradicting one. So
+// messages wait in `outbox` until the sync. If that fails they are dropped, and the signers repeat
+// them after the next sync that succeeds.
 void CheckpointNotary::Round() {
   const MutexLock lock(&mutex_);
   const Now now{MonoMs(), WallUs()};

@@ -83,6 +83,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   ASSIGN_OR_RETURN(store->lost_ends_,
                    LostEnds::BeforeRecovery(options.dir, options.salvage, options.now_us));
   RETURN_IF_ERROR(store->OpenLog(of_log));
+  // This is asked before CheckIdentity, whose write may raise the sequence number.
   const bool lacks = store->lost_ends_->Lacks(store->db_->rocks()->GetLatestSequenceNumber());
   RETURN_IF_ERROR(store->CheckIdentity(options));
   if (lacks) RETURN_IF_ERROR(store->NoteLostEnds(options.now_us));
@@ -308,6 +309,7 @@ Result<FrameBatch> RocksStore::Read(const std::string& log, uint64_t from, uint6
   LogScan scan(view, log);
   for (uint64_t index = from; index <= std::min(to, last); ++index) {
     RETURN_IF_ERROR(Met(log, index, SeekChecked(log, index, &scan)));
+    // The last hash of a record is the highest node that it completes, so nothing is hashed again.
     frontier.AppendKnown(
         DigestFromBytes(scan.hashes().substr(scan.hashes().size() - sizeof(Digest))));
     batch.frames.emplace_back(scan.frame());
@@ -414,6 +416,7 @@ Result<std::vector<std::string>> RocksStore::Removed() const {
   return logs;
 }
 
+// The key that lists the log as removed goes last, so that a crash repeats the removal.
 Status RocksStore::FinishRemoval(const std::string& log) {
   const Msg doing = Msg("finish the removal of log {}", {log});
   RETURN_IF_ERROR(db_->Drop(kRecordFamilies, keys::LogPrefix(log)).Prepend(doing));

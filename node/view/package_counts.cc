@@ -349,6 +349,8 @@ Result<std::optional<LogCount>> PackageCounter::Count(const std::string& name, R
   if (uncounted_.contains(name) && position.index < std::min(log->first_end, status.commit_index)) {
     return std::optional<LogCount>();  // the follower is still reading it
   }
+  // The count takes the changes away, and the follower collects the next ones meanwhile. If it
+  // fails they are lost, so Run has everything summarized again.
   SummaryChanges changes = std::exchange(log->changes, {position, SummaryChanges::Base::kMemory});
   log->taken_to = position.index;
   const CountMarks marks = log->marks;
@@ -364,6 +366,7 @@ Result<std::optional<LogCount>> PackageCounter::Count(const std::string& name, R
                         loose_pause_factor);
 }
 
+// A log may be removed and created again during a job, so its counter identifies it, not its name.
 PackageCounter::Log* PackageCounter::Find(const std::string& name, const LogCounter* counter) {
   const auto known = logs_.find(name);
   return known != logs_.end() && known->second.counter.get() == counter ? &known->second : nullptr;

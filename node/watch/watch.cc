@@ -175,6 +175,7 @@ DelayHistory::DelayHistory(const std::string& dir)
   while (in >> std::quoted(log) >> slot.first >> slot.second >> other_site >> source) {
     const auto known = logs_[log].find(slot);
     if (known == logs_[log].end()) continue;
+    // The first file has set all quarters. This one takes away those that were not measured.
     known->second.other_site_quarters &= other_site;
     known->second.source_quarters &= source;
   }

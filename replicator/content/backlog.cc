@@ -143,10 +143,13 @@ void Backlog::Touch(std::span<const uint64_t> documents) {
 
 // ---- Reading records ---------------------------------------------------------------------------
 
+// The order of fetching depends on the files' times. So no new chunk is given out while unsized
+// closed documents still wait to be read.
 bool Backlog::KnowsAllTimes() const {
   return to_read_.empty() || unsized_.size() <= unreadable_.size() + open_.size();
 }
 
+// The document whose turn it is, if it must be read and opened first.
 std::optional<uint64_t> Backlog::ClosedFront() const {
   if (order_.empty() || !KnowsAllTimes()) return std::nullopt;
   const uint64_t front = order_.First(1).front();
@@ -181,6 +184,8 @@ void Backlog::CloseSomeDocuments() {
   }
 }
 
+// Each document leaves and enters again with what its record says, or turns out to be whole. The
+// front one is opened even beyond the limit, because fetching waits for it.
 void Backlog::Review(std::span<const DocumentChunks> documents, std::span<const Digest> missing) {
   const std::set<Digest> not_held(missing.begin(), missing.end());
   const std::optional<uint64_t> front = ClosedFront();

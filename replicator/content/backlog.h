@@ -2,10 +2,13 @@
 // backlog.h — the documents of one log that are not whole at this node, and which chunks to fetch
 // next. It is a part of the ledger (ledger.h).
 //
-// A new site lacks all documents. So the backlog knows the missing chunks only of a few, which are
-// called open. Of the others it keeps the index alone. It asks its owner to read their records when
-// their turn comes, or when one of their chunks has come in another way. Until then they count as
-// missing. So a document may be called whole a little late, but never early.
+// A new site lacks all documents, and their chunks would not fit into memory. So each missing
+// document is in one of two states:
+// - *open*: its missing chunks are listed, and Stored counts them down. Only a few are open.
+// - *closed*: only its index is kept. The backlog asks its owner to read the record (ToRead,
+//   Review) when its turn comes, or when one of its chunks has arrived unasked.
+// A closed document counts as missing until then. So a document may be called whole a little late,
+// but never early.
 //
 // Pure. Thread-safety: none.
 #pragma once
@@ -116,6 +119,8 @@ class Backlog {
   std::map<uint64_t, OpenDocument> open_;
   size_t listed_ = 0;               // how many chunks the open documents list
   std::map<Digest, Chunk> chunks_;  // the missing chunks of the open documents
+  // The chunks that Next has *given* out and that have not come, by turn. It is a retry queue: a
+  // chunk that is given again moves to its end.
   std::map<uint64_t, Given> given_;
   uint64_t turns_ = 0;
 };

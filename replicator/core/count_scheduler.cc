@@ -38,6 +38,8 @@ void CountScheduler::Expedite(const std::string& log) {
   Update(log, [](Log& known) { known.priority = Priority::kUrgent; });
 }
 
+// A token bucket, kept as the time at which it is full again. Finish charges it afterwards, when
+// the cost is known.
 bool CountScheduler::Request(const std::string& log, int64_t now_us) {
   const int64_t refill_us = std::max<int64_t>(budget_full_us_ - now_us, 0);
   if (refill_us >= options_.pause_factor * options_.burst_us) return false;
@@ -138,6 +140,7 @@ const CountScheduler::QueueKey* CountScheduler::First() const {
 int64_t CountScheduler::StartUs(const QueueKey& key) const {
   const int64_t due_us = std::get<int64_t>(key);
   if (due_us == kDueAtOnceUs) return due_us;
+  // A routine count waits for the running ones and for the pause, but for kDelayMaxUs at most.
   return std::clamp(running_.empty() ? paused_until_us_ : INT64_MAX, due_us, due_us + kDelayMaxUs);
 }
 

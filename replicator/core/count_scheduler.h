@@ -105,6 +105,7 @@ class CountScheduler {
   const CountSchedulerOptions options_;
   const int64_t origin_us_;
   std::map<std::string, Log> logs_;
+  // A priority queue. A key is computed from its Log, so a queued log changes only through Update.
   std::set<QueueKey> queue_;  // all logs that are not running
   std::map<std::string, Running> running_;
   int64_t took_us_ = 0;          // the sum of Log::took_us
