@@ -283,6 +283,8 @@ class Tls {
     return own.ok() ? in_use.status() : own;
   }
 
+  // Everything is checked before the pair is replaced, so a bad renewal leaves the old one in use.
+  // The identity must stay the one that was loaded first.
   Status LoadPair(const Result<std::string>& read_cas) {
     const std::string& key_file = files_.key.empty() ? files_.certificate : files_.key;
     ASSIGN_OR_RETURN(const std::string certificate, ReadPem(files_.certificate));

@@ -129,6 +129,7 @@ class ErasureService final : public v1::ContentRelease::Service {
       }
       const Digest digest = DigestFromBytes(request->digest());
       ErasureSeal seal{.person = PersonOf(*call, request->actor())};
+      // The person signs the digest with his own key, which must be that of the caller.
       if (gate_.knows_callers()) {
         seal.signed_order = request->signed_order();
         ASSIGN_OR_RETURN(

@@ -69,6 +69,7 @@ Result<std::vector<NeededDocument>> DescribeNeeds(const Store& store, const Inve
                    PackageJudge(store, scope, {}).Arriving(package, summary));
   std::vector<NeededDocument> documents;
   size_t flawed = 0;
+  // `arrivals` has one entry for each flawed need, in the same order.
   for (PackageNeed need : summarizer.needs()) {
     const bool arriving = need.end.flaw != Flaw::kNone && arrivals.at(flawed++);
     if (!arriving) need.end.flaw = FlawHere(scope, need.end.index, need.end.flaw);
@@ -181,6 +182,8 @@ Result<PackageInfo> PackageJudge::Of(const std::string& name, const PackageConte
                     package.assignment == Assignment::kNone || package.awaits_initial_sync;
   package.state = WithDamage(scope_, package.package, Judge(scope_, package.last_index, needed));
   if (scope_.others.sites.empty() && package.state == PackageState::kAtRisk) {
+    // The node has no other site. Judging it again with none needed says whether that is all it
+    // lacks.
     const InventoryScope alone{.others = {.needed = 0}, .documents = scope_.documents};
     package.whole_here =
         WithDamage(alone, package.package, Judge(alone, 0, needed)) == PackageState::kComplete;
@@ -281,6 +284,7 @@ Status ForEachItem(const Store& store, const InventoryScope& scope, const std::s
   }
   ItemInfo item;
   bool going = true;
+  // An item is passed on when the next one begins, because only then are its versions counted.
   const auto visit = [&](const ItemVersion& version) {
     if (item.versions > 0 && item.latest.item == version.item) {
       ++item.versions;

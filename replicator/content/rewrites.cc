@@ -162,6 +162,8 @@ class Rewrites::Reader {
     return changes;
   }
 
+  // Whether the put only rewrites the old version. For a file that means the same content. For a
+  // row it means the old values, once these are fitted to the table's new columns (row_fit.h).
   Result<bool> AreEqual(const ItemVersion& old, const ItemVersion& put) {
     if (old.payload_sha256 == put.payload_sha256) return true;
     if (IsDocument(put.item)) {

@@ -31,6 +31,7 @@ Status AddVersionsOf(const LogAsOf& log, ItemQuery query,
   query.versions_max = UINT64_MAX;
   query.brief = true;
   std::string package, item;
+  // Versions come newest first. This is the one that has superseded the next; 0: the item is new.
   uint64_t newer = 0;
   return ForEachVersion(log.store, log.log, query, [&](const ItemVersion& version) {
     if (!wanted(version.item)) return true;
@@ -257,6 +258,9 @@ Result<ErasureSurvey> SurveyErasure(const LogAsOf& log, std::span<const uint64_t
   return survey;
 }
 
+// Three things can need an old content: a row that names the file, an attachment, and a record in
+// quarantine. The first pass also tells `needs` which files still exist, so it must end before any
+// check. A quarantined record that the log has too is no obstacle of its own.
 Status CheckNobodyNeeds(const LogAsOf& log, const ErasureSurvey& survey, const std::string& id) {
   NeedsOfRows needs(log, survey);
   const auto row_name = [](const std::string& row) { return Msg("the row {}", {PlainLine(row)}); };

@@ -50,6 +50,7 @@ Result<PackageLinks> PackageLinks::Read(LogHistory* log, const std::string& pack
     }));
     for (const std::string& prefix : own) next.push_back({package, prefix});
   }
+  // A breadth-first search along the numbers. The queries of one level can share a round trip.
   while (!next.empty()) {
     ASSIGN_OR_RETURN(const auto listed, read.List(log, as_of, call_all, std::exchange(next, {})));
     for (const uint64_t index : listed) {
@@ -67,6 +68,7 @@ Result<PackageLinks> PackageLinks::Read(LogHistory* log, const std::string& pack
   }
   read.FindLinks(package);
   if (with == With::kNothing) return read;
+  // The links say which files to read, and are then found again with the versions of these.
   const bool contents = with == With::kContents;
   for (const auto& file : read.links_.documents)
     next.push_back({.package = "", .prefix = file.first, .with_payload = contents, .exact = true});
@@ -154,6 +156,8 @@ uint64_t PackageLinks::FirstWithout(uint64_t index,
   return first;
 }
 
+// Walks the chain backwards, through the attachments that were current when the link ended. A row
+// is reported if its newest version does not lead to the next step.
 std::vector<PackageLinks::BrokenReference> PackageLinks::BreaksOf(const proof::Link& link) const {
   if (link.way == proof::Way::kOwn) return {};
   if (link.way == proof::Way::kRow) return {{link.row, link.period.to}};

@@ -45,6 +45,7 @@ class Gatherer {
     }
     if (!documents.empty()) RETURN_IF_ERROR(ReadDocuments(documents));
 
+    // The first links only said which documents to read. With these, the links are complete.
     const std::vector<RecordView> entries = Entries();
     links = FindLinks(package_, entries);
     std::map<std::string_view, std::vector<const RecordView*>> by_item;

@@ -10,7 +10,9 @@
 namespace kembar::proof {
 namespace {
 
-// A document and an attachment are found by their names, in whatever package they are.
+// A document and an attachment are found by their names, in whatever package they are. So a put
+// ends the life of the last put of that name anywhere. A deletion ends only a put of its own
+// package, or a withheld one, so that a moved file outlives its deletion from the old package.
 std::map<uint64_t, Period> LivesOf(std::span<const RecordView> entries) {
   std::map<uint64_t, Period> lives;
   std::map<std::pair<std::string_view, std::string_view>, const RecordView*> living;
@@ -31,6 +33,7 @@ std::map<uint64_t, Period> LivesOf(std::span<const RecordView> entries) {
   return lives;
 }
 
+// One version of an attachment, as a step from its holder towards a file.
 struct Hop {
   uint64_t index = 0;
   std::optional<Attachment> attachment;  // unset: it is withheld or cannot be read
@@ -53,7 +56,8 @@ Hops HopsOf(std::span<const RecordView> entries) {
   return hops;
 }
 
-// Follows the numbers that one row of the package has held during `held`.
+// Follows the numbers that one row of the package has held during `held`. It is a graph search that
+// intersects the period with the life of each hop, and stops where nothing is left of it.
 void FollowNumbers(const Hops& hops, const Attachment& first, const Period& held, Links* links) {
   std::set<std::tuple<NameId, uint64_t, uint64_t>> asked;  // numbers may form a circle
   std::vector<std::pair<NameId, Period>> open;
