@@ -25,6 +25,8 @@ Status Session::Loop() {
   return {};
 }
 
+// Handles at most one message. A snapshot must enter the log at its own LSN, so no transaction may
+// begin while it holds the stream.
 Status Session::Next() {
   if (snapshots_.HoldsStream()) {
     context_->wakeup.Wait(50);
@@ -34,6 +36,7 @@ Status Session::Next() {
     ASSIGN_OR_RETURN(held_, stream_.Receive(snapshots_.runs() ? 50 : 500));
     if (!held_) return {};
   }
+  // Receiving may have advanced the stream to the snapshot's LSN. The message then stays in held_.
   if (std::holds_alternative<postgres::BeginMessage>(*held_) && snapshots_.HoldsStream()) return {};
   return stream_.Handle(*std::exchange(held_, std::nullopt));
 }
@@ -51,7 +54,7 @@ Status Session::Boundary() {
   return situation.stream_held ? Status() : stream_.AdvanceIdle();
 }
 
-// It also wants the jobs for which work has come.
+// Also schedules the jobs for which work has arrived.
 SessionState Session::CurrentState() {
   if (snapshots_.HasWork()) jobs_.Want(SideJob::kSnapshot);
   if (ends_set_back_) jobs_.Want(SideJob::kSetBack);
@@ -72,7 +75,8 @@ SessionState Session::CurrentState() {
           .watch_is_blind = context_->watch.ForReader().stop_requested()};
 }
 
-// An error ends the session.
+// A failed job is retried with backoff (SideJobs), and the stream goes on. An error is returned,
+// and ends the session, only if the stream cannot.
 Status Session::RunJob(SideJob job) {
   const int64_t began_ms = MonoMs();
   Status result = DoJob(job);

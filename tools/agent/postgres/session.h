@@ -22,6 +22,13 @@
 
 namespace kembar::agent {
 
+// The session and its jobs share one SessionShared (session_part.h), which ends with the session.
+// What the next session needs is in `context_`. Jobs run only between transactions, so their
+// records never land inside a transaction of the application.
+//
+// A "marker" is the record that ends each batch, with the LSN that the log has reached. A database
+// is "set back" if an older copy has replaced it. The "canary" is a row that the agent updates
+// regularly, so its value shows how old a copy is.
 class Session : public SessionPart {
  public:
   using SessionPart::SessionPart;

@@ -85,6 +85,8 @@ Status AppendStopping(const std::string& source, IncidentKind kind, LackingRows 
 
 }  // namespace
 
+// An old copy of the server has opened an incident, and the real server is back. The proof is that
+// its stream has sent the log's last transaction again.
 Status Session::EndSetBack() {
   if (!ends_set_back_ || !stream_.complete() || !stream_.capturer.VerifyResent().ok()) return {};
   IncidentRecords records(context_->config, source_);

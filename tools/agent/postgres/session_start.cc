@@ -135,6 +135,12 @@ Component MakePostgres(const common::AgentConfig& config, FirstStart first) {
                        config.postgres->incidents, nullptr);
 }
 
+// The order matters:
+// 1. Read the server and the log, and pass the writer's gate.
+// 2. Decide whether to stream on, to copy everything, or to wait for a person.
+// 3. Fence: append the first batch, after which the log ignores the batches of earlier sessions
+//    that are still in flight. Only then is the end of the log certain.
+// 4. Prepare the server and the slot, load the state from the log, and stream.
 Status Session::Run() {
   stats_.state = "starting";
   stats_.waits_for.clear();

@@ -8,8 +8,13 @@
 
 namespace kembar::agent {
 
-// Whether the stream of this server goes on where the log ends. An old copy is not told apart from
-// another database: if it is the writer's own server, DecideStart deals with it.
+// Collects the evidence that this server is the one from which the log came, and not a clone or a
+// backup of it. `known` is the identity that the log has recorded. All of this must hold:
+// - It is the same database, and its WAL reaches the log's last marker.
+// - Its canary is not older than the log's.
+// - It has the replication slot, or is a promoted standby.
+// An old copy gets kNone like any other database. If it is on the writer's own server, DecideStart
+// deals with it.
 Result<SourceTrace> Session::TraceOf(const postgres::SystemIdentity& server,
                                      const postgres::SystemIdentity& known, const Marker& marker) {
   if (!common::CheckSameDatabase(source_, known, server).ok()) return SourceTrace::kNone;
@@ -31,7 +36,11 @@ Result<SourceTrace> Session::TraceOf(const postgres::SystemIdentity& server,
   return continues ? SourceTrace::kContinues : SourceTrace::kNone;
 }
 
-// Returns the drafts that must be in the session's first batch.
+// Asks the gate whether this agent may record the source. Two agents on copies of one database
+// would mix two histories in the log (split brain). `recorded` is the identity in the log, if any.
+//
+// Returns the drafts of the claim. The caller appends them with its fence, which fails if another
+// session has begun meanwhile. So the check and the claim act as a compare-and-swap.
 Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdentity& server,
                                                      const std::optional<std::string>& recorded,
                                                      const Marker& marker) {
@@ -51,9 +60,12 @@ Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdent
       return NoteWrongSetup({Code::kInvalid, refusal.what(), refusal.advice()});
     }
   }
+  // A clone may have the same address and identity, but its server has another start time.
   ASSIGN_OR_RETURN(const postgres::Value started,
                    database_.connection()->QueryValue(
                        "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())"));
+  // A takeover leaves a token in the database that it has restored. Its order to move the source
+  // admits only an agent that shows this token.
   ASSIGN_OR_RETURN(const std::string mark,
                    common::ReadTakeoverMark(database_.connection(), server.database));
   Result<client::WriterGate::Admission> admission =

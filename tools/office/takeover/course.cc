@@ -144,6 +144,8 @@ TakeoverAction NextTakeoverAction(const CourseProgress& progress, const CourseFa
                                                 : AfterTheMove(progress, facts);
 }
 
+// NextTakeoverAction chooses actions that `facts->did` lacks, so erasing one makes it run again.
+// Progress is saved only once the operator has agreed and the recovery point is chosen.
 bool Advance(TakeoverAction action, const TakeoverOutcome& outcome, CourseProgress* progress,
              CourseFacts* facts) {
   using enum TakeoverAction;

@@ -155,6 +155,7 @@ Result<bool> TakeoverSteps::AwaitStandby() {
   if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
   if (preflight_->facts.database->standby.empty()) return false;
   client::ProgressFn progress = handle_.audience()->Progress(Msg("The warm standby catches up"));
+  // An idle timeout: it starts again whenever the standby makes progress.
   client::Deadline patience = handle_.deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(1'000));
   while (standby && standby->index < wanted && backoff.Wait(patience)) {
@@ -164,6 +165,7 @@ Result<bool> TakeoverSteps::AwaitStandby() {
     if (standby && standby->index > before) patience = handle_.deadline();
   }
   progress = nullptr;  // this removes its line
+  // The agent advances the standby, so its position is final only after the agent has stopped.
   RETURN_IF_ERROR(StopAgent());
   ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
   if (!standby || standby->index != wanted) {
@@ -272,6 +274,8 @@ Status TakeoverSteps::FillFiles() {
 
 // ---- The comparison -----------------------------------------------------------------------------
 
+// Differences that need no consent go straight into the journal, and replace those of an earlier
+// comparison. The others must pass Accept, or that part is restored again.
 Status TakeoverSteps::Compare(TakeoverOutcome* outcome) {
   const restore::RestorePlan& plan = preflight_->plan;
   RestoredOffice office{.database = journal_->built,
@@ -410,6 +414,9 @@ Status TakeoverSteps::WriteAgent() {
   return {};
 }
 
+// The restored database and folder get a token, and then the log gets an
+// order that admits only an agent which shows it (fencing). The token depends only on the journal,
+// so a repeated run writes the same one.
 Status TakeoverSteps::MoveSources() {
   RETURN_IF_ERROR(WriteRepairs(journal_->repairs, setting_.options.config_dir));
   const restore::RestorePlan& plan = preflight_->plan;

@@ -21,6 +21,18 @@
 
 namespace kembar::office {
 
+// The database is restored under a working name, `journal_->built`, and compared with the log
+// there. Only Configure gives it the office's name, `journal_->database`, and renames the old one
+// to `journal_->aside`. So SPSE never finds a half-restored database. (A warm standby may have the
+// office's name from the start.)
+//
+// Whatever must survive a kill is in the journal. The other members pass results between the
+// actions of one attempt, in the order that course.cc ensures:
+// - ExamineOld sets `late_` and `writes_examined_`, before anything is set aside.
+// - RecheckRows and RecheckFiles set `has_office_name_`, `work_` and `replaced_`. They run only if
+//   an earlier attempt has restored something.
+// - ChooseDatabase sets `standby_`, and BuildDatabase promotes it.
+// - BuildDatabase may start `fill_`, so that the files arrive meanwhile. FillFiles waits for it.
 class TakeoverSteps {
  public:
   // All arguments must outlive this object. The preflight is that of the journal's recovery point.

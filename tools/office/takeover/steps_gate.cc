@@ -18,7 +18,9 @@ namespace kembar::office {
 
 // ---- What this server had before ----------------------------------------------------------------
 
-// Whether the database with the office's name is the result, and not the old one.
+// Whether the database with the office's name is the restored one, and not the old one. A kill can
+// come between the rename and the saving of the journal, so this asks the server. The rename
+// follows the comparison: if the working name is gone after that, the rename has happened.
 Result<bool> TakeoverSteps::HasOfficeName() const {
   ASSIGN_OR_RETURN(const bool unnamed, preflight_->server->Has(journal_->built));
   if (unnamed) return journal_->built == journal_->database;
@@ -28,7 +30,7 @@ Result<bool> TakeoverSteps::HasOfficeName() const {
          (!journal_->aside.empty() || journal_->stopped_index == 0);
 }
 
-// A text that changes when somebody has written there.
+// A fingerprint from PostgreSQL's statistics, which changes when rows are inserted or updated.
 Result<std::string> TakeoverSteps::WritesInOldDatabase() const {
   ASSIGN_OR_RETURN(const postgres::Value writes,
                    preflight_->server->admin()->QueryValue(
@@ -38,6 +40,8 @@ Result<std::string> TakeoverSteps::WritesInOldDatabase() const {
   return postgres::Text(writes);
 }
 
+// Describes the database that the takeover will replace, if it may hold late data. The result names
+// none if it is absent, empty, a warm standby, the restored one, or another office's.
 Result<OldPlaces> TakeoverSteps::OldDatabase() {
   OldPlaces places{.site = journal_->site, .is_replaced = true};
   if (!preflight_->plan.database) return places;
@@ -70,6 +74,8 @@ Result<OldPlaces> TakeoverSteps::OldDatabase() {
   return places;
 }
 
+// Records the late data of the old database and folder in the log, before either is set aside. A
+// file that a restored row needs, and that only this server has, stays and is no loss.
 Status TakeoverSteps::ExamineOld() {
   ASSIGN_OR_RETURN(OldPlaces places, OldDatabase());
   std::string& suffix = journal_->aside_suffix;
@@ -131,6 +137,8 @@ Status TakeoverSteps::RecheckRows(TakeoverOutcome* outcome) {
   return {};
 }
 
+// The restored database was equal to the log, apart from the journal's losses. So each further
+// difference is SPSE's work. kInvalid: it cannot be compared any more, and all counts as changed.
 Status TakeoverSteps::FindWorkInRows() {
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   const Result<restore::CompareReport> report = builder->Compare(
@@ -149,6 +157,7 @@ Status TakeoverSteps::FindWorkInRows() {
     const std::string& name = *loss.subjects.begin();
     restore::TableFinding table = *std::ranges::find(
         report->tables, name, [](const restore::TableFinding& one) { return one.name.Display(); });
+    // Added rows destroy nothing. Only a changed or deleted row has replaced restored data.
     table.extra = 0;
     if (!table.Equal()) replaced_.insert(name);
     *work_.rows += loss.cost.rows.value_or(0);
@@ -157,6 +166,9 @@ Status TakeoverSteps::FindWorkInRows() {
   return {};
 }
 
+// A file that differs from the log is both in `other` and in `lacking`: SPSE has replaced it. One
+// that is only in `other` is a new upload. One that is only in `lacking` is gone, and is fetched
+// again.
 Status TakeoverSteps::RecheckFiles(TakeoverOutcome* outcome) {
   const restore::FilesCopy& files = preflight_->plan.files;
   const std::string& dir = journal_->dir;
@@ -188,6 +200,8 @@ Status TakeoverSteps::RecheckFiles(TakeoverOutcome* outcome) {
   return AcceptWork(outcome);
 }
 
+// SPSE's work always stays. But if it has replaced restored data, the new agent would record that
+// over the log's version, so the operator must accept it as a loss.
 Status TakeoverSteps::AcceptWork(TakeoverOutcome* outcome) {
   if (!replaced_.empty()) {
     RETURN_IF_ERROR(Accept(
