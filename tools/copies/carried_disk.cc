@@ -33,6 +33,8 @@ void CarriedDisk::List(const std::string& log) {
       tree_.Scan("", {.skip = [this](const std::string& path) { return exclude_.Covers(path); }});
   unread_ = scan.unreadable;
   unread_.insert(unread_.end(), scan.linked.begin(), scan.linked.end());
+  // An export is a pair NAME.records and NAME.chunks, and only the latter has contents. If the disk
+  // has exports of several logs, those of the others are skipped.
   std::set<std::string> exports, logs;
   for (const auto& [path, facts] : scan.files) {
     if (path.ends_with(".chunks") && scan.files.contains(WithoutEnding(path) + ".records")) {

@@ -62,6 +62,9 @@ Component WriterWatch::Around(const std::shared_ptr<WriterWatch>& watch, Compone
 
 // ---- The gate ----------------------------------------------------------------------------------
 
+// Admission has two phases. This one decides and drafts the claim; `holds` becomes true only in
+// Claimed, when the capture has appended it. A claim keeps its id across restarts, and gets a new
+// one when the source is taken, by which the former writer learns that it was replaced.
 Result<WriterWatch::Admission> WriterWatch::Admit(const Reading& reading,
                                                   const std::stop_token& stop) {
   const MutexLock log_lock(&log_mutex_);
@@ -118,6 +121,8 @@ Result<WriterDecision> WriterWatch::Decide(const std::stop_token& stop) {
   return Status(Code::kUnavailable, Msg("another agent has just begun to record {}", {source_}));
 }
 
+// A failure detector that works through the log, because agents have no connection to each other:
+// append a question, and wait for the writer's reply. Silence counts as gone.
 Result<Liveness> WriterWatch::AskClaimant(const std::stop_token& stop) {
   const Result<uint64_t> asked =
       Append(WriterDraft(WriterItemName(source_, WriterItem::kQuestion), self_.instance.host));
@@ -227,6 +232,8 @@ Result<uint64_t> WriterWatch::Append(v1::Draft draft) {
   return appended.index();
 }
 
+// The watch can only withdraw `holds`, when the claim is another's or a stop is ordered. It also
+// passes an order to flush on to the capture.
 Status WriterWatch::Poll(const std::function<void()>& wake) {
   const MutexLock log_lock(&log_mutex_);
   RETURN_IF_ERROR(ReadItems());
@@ -260,6 +267,8 @@ Status WriterWatch::Poll(const std::function<void()>& wake) {
   return Announce(now);
 }
 
+// A reply acknowledges each question and order by the index of its record. Answers leave at once,
+// but mere progress of a flush is rate-limited.
 Status WriterWatch::Reply(const Shared& now) {
   WriterReply reply = items_.reply;
   reply.question = items_.question_index;

@@ -38,6 +38,8 @@ bool SettleTimer::KeepsChanging() const {
   return changes_ > 3 && since_ns_ - first_ns_ >= 25 * kSecondNs;
 }
 
+// A candidate is in exactly one of `settling_` and `ready_`. Each ready one also has a position in
+// `queue_`, and `deferred_` names only ready ones.
 Candidates::Entry* Candidates::Find(const std::string& path) {
   for (Entries* entries : {&settling_, &ready_}) {
     if (const auto found = entries->find(path); found != entries->end()) return &found->second;
@@ -135,6 +137,11 @@ void Candidates::NoteBegun(const std::string& path) {
   entry.missed = false;
 }
 
+// The content's number must not vanish with it, or the recovery point would pass a content that
+// lives on in an unrecorded copy. Known heirs inherit the number at once. It also becomes a
+// "departure", which all candidates inherit when any copy must have been noticed (Follow). If the
+// events have `traced` all copies, those others wait for an inherited number, but do not pass it
+// on.
 bool Candidates::NoteLoss(const std::string& path, const Whereabouts& where, bool removed) {
   Entry* const entry = Find(path);
   if (entry == nullptr || !entry->holds || path == kCanaryFile) return false;
@@ -189,6 +196,7 @@ void Candidates::Follow(int64_t seen_ns) {
   }
 }
 
+// The numbers are a logical clock, and the least one that still waits is its low-water mark.
 bool Candidates::HasOneOfFirst(uint64_t count) const {
   const auto is_one = [count](const auto& file) {
     return std::min(file.second.age.waits, file.second.owes.waits) < count &&

@@ -17,6 +17,8 @@ agent::DeletionMailbox::Permission DeletionGate::CurrentPermission() const {
       .value_or(agent::DeletionMailbox::Permission());
 }
 
+// A missing file is "covered" if the root has become another directory, or a new mount lies above
+// it. It probably still exists underneath.
 Status DeletionGate::NoteScan(const files::Tree& tree, const files::TreeScan& scan) {
   const std::optional<files::Tree::Id> before = std::exchange(root_, tree.id());
   for (const auto& entry : missing_) {
@@ -66,6 +68,8 @@ std::string DeletionGate::WhyOtherTree(const files::Tree& tree, bool other_root)
   return {};
 }
 
+// An approval counts once, and for at most the number of files that it names. The
+// mailbox shows it for a while after its use, and must be seen empty before the next one counts.
 bool DeletionGate::IsApproved(uint64_t held) {
   const uint64_t released = CurrentPermission().approved;
   if (released == 0) approval_used_ = false;
@@ -94,6 +98,8 @@ uint64_t DeletionGate::CountLost(const std::vector<std::string>& paths) const {
                                           : lost;
 }
 
+// A circuit breaker. Once it has tripped on settled files, the reason is latched in `too_many_`
+// until files are deleted or all are back. Files that return one by one do not reset it.
 std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool settled) {
   const files::KnownFiles& known = recorder_.known();
   if (CurrentPermission().expected) return {};
@@ -167,6 +173,8 @@ Status DeletionGate::Accept(uint64_t deletions, bool everywhere) {
   return {};
 }
 
+// The acceptance precedes the deletions in the log, so that no reader sees them without it.
+// `lost_lately_` sums unconfirmed deletions, so that many small batches reach the limit too.
 Status DeletionGate::Delete(const std::vector<std::string>& paths, bool confirmed) {
   const bool expected = CurrentPermission().expected;
   if (mailbox_ != nullptr && (confirmed || expected)) {

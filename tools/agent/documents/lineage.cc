@@ -5,6 +5,9 @@
 
 namespace kembar::documents {
 
+// `now_` is a logical clock that counts events, because only their order matters. A content is
+// "lost" when its file is removed or overwritten before it was recorded. Without all events, the
+// traces prove nothing, and only renames are followed.
 std::set<std::string> ContentLineage::Take(const std::vector<FileEvent>& events, bool whole) {
   if (!whole && !traces_.empty()) Forget();
   std::set<std::string> directories;
@@ -92,6 +95,7 @@ bool ContentLineage::IsBlank(const Trace& trace) const {
          (trace.opened != 0 && trace.read == kNever);
 }
 
+// A program starts to write a new content. Unless the file was blank, that loses the old one.
 bool ContentLineage::Begin(const FileEvent& event) {
   const auto found = traces_.find(event.path);
   const bool is_blank = found != traces_.end() && IsBlank(found->second);
@@ -139,6 +143,8 @@ bool ContentLineage::Move(const FileEvent& event) {
   return lost;
 }
 
+// The possible copies are the files that have grown after this one was first read. `begun_` is
+// ordered by the last write, so they are its tail.
 Whereabouts ContentLineage::WhereaboutsOf(const std::string& path, bool removed) const {
   constexpr size_t kHeirsMax = 64;
   const auto found = traces_.find(path);

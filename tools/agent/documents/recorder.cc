@@ -75,6 +75,8 @@ Status Recorder::ForEachLiving(const v1::AsOf& as_of, const std::string& package
   });
 }
 
+// Mark and sweep: each `listed_at` is cleared, the listing sets it again, and Adopt removes the
+// files that still have 0.
 Status Recorder::Load(const DiffersFn& differs) {
   RETURN_IF_ERROR(follower_.FindLog());
   const std::string& log = follower_.log();
@@ -463,6 +465,9 @@ Status Recorder::RecordMounts(std::set<std::string> mounts) {
   return {};
 }
 
+// A conditional append (optimistic concurrency): it succeeds only directly after `position_`, so a
+// retry cannot append twice. `known_` changes only after the acknowledgement. Any other outcome
+// leaves the log's state uncertain, and clears `loaded_`.
 Status Recorder::Append(Batch batch) {
   batch.request.set_log(follower_.log());
   batch.request.set_source(source_);

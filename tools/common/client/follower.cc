@@ -77,6 +77,7 @@ Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Milli
     if (status.ok()) hinted_ = false;
     if (status.ok() || !IsRetryable(status.code())) return status;
     Failed(PrimaryFrom(context));
+    // Keep the most telling error: a later one without an explanation does not replace it.
     if (last.ok() || !IsUnexplained(result)) last = std::move(status);
   } while (backoff.Wait(deadline));
   return last;

@@ -24,6 +24,9 @@ std::string Actor() {
   return name + "@" + (HostName().empty() ? "unknown-host" : HostName());
 }
 
+// Shared by the copies of a handle, and filled lazily: Connect sets `cluster`, Open sets `log`, and
+// Follower sets `follower`. A step that fails leaves its member empty, so the next call tries
+// again.
 struct LogHandle::Connection {
   std::unique_ptr<Cluster> cluster;
   std::string log;
@@ -151,6 +154,7 @@ Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
   ASSIGN_OR_RETURN(const NodeView* node, at_.empty() ? BestNode() : Site(at_));
   RETURN_IF_ERROR(AwaitIndex(*node));
   std::shared_ptr<NodeStubs> stubs = cluster()->Stubs(node->address);
+  // The cluster keeps the stubs, so what is attached here also holds for the handle's other copies.
   if (ignored_ && !stubs->ignored) stubs->ignored = ignored_;
   const v1::LogStatus* const status = node->Log(connection_->log);
   if (status == nullptr) return stubs;
@@ -158,6 +162,7 @@ Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
   const bool alone = std::ranges::count_if(cluster()->nodes(), holds) == 1;
   if (losses_ && !stubs->losses && (alone || status->damage().records() > 0))
     stubs->losses = losses_;
+  // Without a primary, nobody commits the records that a mirror holds beyond its commit index.
   const bool more = cluster()->Primary(connection_->log) == nullptr &&
                     status->durable_index() > status->commit_index();
   if (more && !std::exchange(connection_->warned_uncommitted, true)) {

@@ -53,6 +53,8 @@ Result<uint64_t> RecordBeforeNewRows(LogReader* log, const capture::SchemaHistor
 
 }  // namespace
 
+// A join on hashes, in three listings: find the items that the span has touched; load the rows from
+// before it, and presume the touched ones gone; then let each written row bring one back.
 Result<GoneRows> GoneRows::Read(LogReader* log, const capture::SchemaHistory& history,
                                 const TableSpan& span, const std::function<Status()>& tick) {
   GoneRows gone(span);
@@ -185,6 +187,8 @@ void GoneRows::TakeWritten(const Version& row) {
     unknown_.emplace_back(NumberOf(row.package), hashes.rest);
 }
 
+// Rule 1. Equal rows form a multiset: each written row brings back at most one. `settled` is a
+// cursor in their run, so that many equal rows take linear time.
 bool GoneRows::TakeEqual(const Hashes& hashes) {
   const auto values = [](const OldRow& row) { return row.hashes.values; };
   const auto first = std::ranges::lower_bound(rows_, hashes.values, {}, values);
@@ -251,6 +255,8 @@ Status GoneRows::ReadLater(LogReader* log, const v1::AsOf& as_of) {
   return {};
 }
 
+// Rules 3 and 4, as a greedy matching in which each new row stands in for at most one. It works on
+// a copy, because a later record may still bring a row back by rule 1 or 2.
 std::vector<GoneRows::Fate> GoneRows::Fates() const {
   std::vector<Fate> fates;
   fates.reserve(rows_.size());

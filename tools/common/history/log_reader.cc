@@ -134,6 +134,8 @@ Status LogReader::ListVersions(const ListQuery& query, v1::ListItemsRequest requ
     return std::ranges::all_of(answer.items(), [&](auto& one) { return give(FromProto(one)); });
   };
   Status listed = client::ListCounted(node(), request, take_answer, deadline());
+  // Fall back to a listing by name (see ListQuery::any_order). That is safe only before the first
+  // answer, or `take` would get items twice.
   if (query.any_order && listed.code() == Code::kCorrupt && !answered) {
     request.set_as_records(false);
     listed = client::ListCounted(node(), request, take_answer, deadline());
@@ -200,6 +202,7 @@ Result<std::optional<Version>> LogReader::Get(const std::string& package, const 
   }
   if (read.ok() && !answer->has_item())
     read = {Code::kNotFound, Msg("{}: no version can be read", {what})};
+  // An older node does not check whether the record's author may write this item.
   if (read.ok() && !answer->judged())
     read = client::CorrectOlderItem(node(), log_, until, answer->mutable_item()).Prepend(what);
   if (read.code() == Code::kNotFound) return std::optional<Version>();
@@ -255,6 +258,8 @@ Result<std::vector<NeededDocument>> LogReader::Documents(const std::string& pack
   return documents;
 }
 
+// SearchTime does the search, and each of its probes reads one record from the node. The first call
+// only learns the commit index, which bounds the search.
 Result<uint64_t> LogReader::IndexAt(int64_t time_us, uint64_t last) {
   const auto ask = [this](uint64_t index) -> Result<v1::ReadResponse> {
     RETURN_IF_ERROR(rules_.CheckTime());
@@ -304,6 +309,7 @@ Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of,
   return std::vector(std::move_iterator(packages.begin()), std::move_iterator(packages.end()));
 }
 
+// A watch may end early, so it is resumed after the last record, as long as each one brings any.
 Status LogReader::ReadRange(uint64_t from, uint64_t to,
                             const std::function<Status(const Version&)>& each) {
   constexpr client::Millis kWithoutRecord{15'000};

@@ -311,6 +311,8 @@ Result<std::vector<Incident>> IncidentReader::FindUnwritten(const IncidentRegist
   return found;
 }
 
+// Values come from the last good record, because the incident may have destroyed them since. They
+// are cached for that record. `index_` is set last, so a failed reading is repeated.
 Status LossAppraiser::Describe(const IncidentReader& incident_reader,
                                std::set<std::string> packages, const std::vector<uint64_t>& files,
                                Incident* incident) {

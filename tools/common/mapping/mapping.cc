@@ -316,6 +316,7 @@ Status Mapping::ReadMember(const ConfigSection& section) {
     if (!value.ok()) return section.Error("column", value.status().what(), value.status().advice());
     member.value = *std::move(value);
   }
+  // A member table may have several rules, unless an earlier one would always apply first.
   const auto hides_it = [&member](const MemberTable& earlier) {
     return earlier.table == member.table && earlier.column == member.column &&
            (earlier.only.where.empty() || earlier.only == member.only);

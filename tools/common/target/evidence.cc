@@ -92,6 +92,8 @@ Result<std::vector<RecordedWriterInstance>> ReadWriterInstances(history::LogRead
       writer.Add(item, version.payload, version.index, version.time_us);
       const WriterClaim claim = writer.claim.value_or(WriterClaim());
       if (!newest) newest = claim;
+      // Claims come newest first. Only the unbroken run that equals the newest one is the present
+      // writer.
       present = present && claim.id == newest->id &&
                 claim.instance.place == newest->instance.place &&
                 claim.instance.machine == newest->instance.machine;

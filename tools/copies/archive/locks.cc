@@ -151,6 +151,7 @@ Status CheckLocks(const ArchiveReader& archive_reader, std::span<const StepName>
 LockRenewalResult RenewLocks(const ArchiveReader& archive_reader, const StepChain* needed,
                              LockRenewal* renewal,
                              const std::function<bool(const LockRenewalResult&)>& go_on) {
+  // The queue holds step numbers, and each history may have a step with that number.
   std::map<uint64_t, std::vector<const StepName*>> by_number;
   for (const auto& entry : archive_reader.tree().by_id()) {
     by_number[entry.second.number].push_back(&entry.second);
@@ -160,6 +161,7 @@ LockRenewalResult RenewLocks(const ArchiveReader& archive_reader, const StepChai
   };
   const int64_t until_us = renewal->until_us();
   LockRenewalResult result;
+  // A failed step goes back into the queue. Counting first keeps this loop from retrying for ever.
   for (uint64_t untried = renewal->waiting(); untried > 0;) {
     const std::vector<uint64_t> numbers =
         renewal->Take(std::min<uint64_t>(untried, kLockRequestsAtOnce));
@@ -178,6 +180,7 @@ LockRenewalResult RenewLocks(const ArchiveReader& archive_reader, const StepChai
       }
       if (const Status done = jobs.Next(); !done.ok()) failed.emplace_back(step, done);
     }
+    // If the whole server is away, a failure says nothing about its step, and all are put back.
     const Status answers = failed.empty() ? Status() : AnswersAtAll(archive_reader.store());
     for (const auto& [step, error] : failed) {
       if (answers.ok() && !is_needed(*step)) {

@@ -8,6 +8,8 @@
 namespace kembar::archive {
 namespace {
 
+// The steps of an archive form a tree, and an "end" is the last step of one history in it. The log
+// continues an end if it has the same Merkle root at that number of records.
 Result<EndFit> FitOfEnd(ArchiveSource* source, const ArchiveSource::Reach& reach,
                         const HistoryEnd& end) {
   if (end.records() > reach.at_most) return EndFit::kOther;
@@ -65,6 +67,8 @@ Result<FoundStart> FindStart(const ArchiveReader& archive_reader, ArchiveSource*
   ASSIGN_OR_RETURN(found.start, PlanStart(fitted));
   ArchiveRunStart& start = found.start;
   if (!start.others.empty() && !orders.new_history) return OtherHistory(start.others.front());
+  // An archive is append-only. So an unwanted history is not deleted: the next step lists its end
+  // as left, and continues from the newest step with which the log agrees.
   const auto leave = [&found](const StepName& step) {
     found.start.left.push_back(step.id);
     found.leaves = true;

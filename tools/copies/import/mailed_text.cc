@@ -83,6 +83,7 @@ Result<std::vector<NoteKey>> ReadTypedKeys(std::string_view bytes) {
     Result<NoteKey> key = ParseTypedKey(typed);
     const Status first = key.status();
     const Msg place = Msg("line {}", {number});
+    // A mail program may have wrapped the key, so join the following lines until it parses.
     for (size_t lines = 1; !key.ok() && lines < kLinesOfKeyMax; ++lines, ++number) {
       typed += KeyCharacters(CutMailedLine(&rest));
       key = ParseTypedKey(typed);

@@ -111,6 +111,9 @@ std::string CommonPackagePrefix(std::span<const ImportFile> files) {
   return {text.begin(), std::ranges::find_if(text, [](char c) { return (c & 0x80) != 0; })};
 }
 
+// Last writer wins, for each field separately: a value of the tender itself beats a fallback, and
+// then the later date wins. Releases that the log has already are merged first. Each one that is to
+// be appended then states the merged values so far.
 void MergeReleases(std::span<const RowDraft> held, std::span<RowDraft* const> releases,
                    const ImportPlan& plan) {
   RowDraft merged;

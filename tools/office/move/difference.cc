@@ -63,6 +63,8 @@ struct FilesOfFolder {
   uint64_t same = 0, added = 0;
 };
 
+// A quick check by metadata comes first. A path that is then both `lacking` and `other` exists with
+// other metadata, and only its hash tells whether it has changed.
 Result<FilesOfFolder> CompareFilesAt(const client::LogHandle& handle,
                                      const files::SourceOptions& folder, uint64_t index) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
@@ -107,6 +109,8 @@ const std::string& PackageByNeeds(const client::Needs& needs, const std::string&
 
 }  // namespace
 
+// `later` starts with all that the log has got after `index`. The comparison removes the rows that
+// this database has too, and the rest is what a move would displace.
 Result<ComparedPlace> CompareNamedDatabase(const client::LogHandle& handle,
                                            const std::string& source, uint64_t index,
                                            postgres::Connection* connection) {
@@ -137,6 +141,8 @@ Result<ComparedPlace> CompareNamedDatabase(const client::LogHandle& handle,
   return compared;
 }
 
+// Two comparisons: that with `index` gives the difference, and that with the newest record gives
+// the later files that a move would displace.
 Result<ComparedPlace> CompareNamedFolder(const client::LogHandle& handle,
                                          const files::SourceOptions& folder, uint64_t index) {
   ASSIGN_OR_RETURN(const FilesOfFolder then, CompareFilesAt(handle, folder, index));

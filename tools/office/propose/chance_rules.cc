@@ -59,12 +59,14 @@ Status DropChanceRules(Survey* survey, const mapping::Mapping& given,
   for (const ProposedRule& rule : *rules)
     (IsRefutedBy(with, rule) ? refuted : others).push_back(rule);
   if (refuted.empty()) return {};
+  // A [[files]] rule goes too, if only refuted rules lead to its table.
   std::vector<ProposedRule> kept = others;
   std::erase_if(kept, [&](const ProposedRule& rule) {
     return rule.kind == "files" && AnyLeadsTo(refuted, rule.table) &&
            !AnyLeadsTo(others, rule.table);
   });
   ASSIGN_OR_RETURN(const MappingTrial without, TryWithRules(survey, given.text(), kept));
+  // The third condition: more than half of the files must still be found without these rules.
   if (FilesFoundBy(without) * 2 <= FilesFoundBy(with)) return {};
   *rules = std::move(kept);
   for (const ProposedRule& rule : refuted) {

@@ -190,6 +190,7 @@ Result<std::vector<FolderTrial>> TryFolders(const Study& study, const FileIndex&
 
 void DropPartsOfFolders(const Study& study, std::vector<FileTable>* tables) {
   const std::vector<std::string>& paths = study.index.paths();
+  // The file's name is no text of the row, and neither a size nor a hash ties the two together.
   const auto makes_up_names = [&](const FileTable& table) {
     const size_t slash = table.path.rfind("}/");
     const auto in_name = [&](const Field& field) {
@@ -216,6 +217,8 @@ void DropPartsOfFolders(const Study& study, std::vector<FileTable>* tables) {
       if (std::count(named.begin() + first, named.begin() + end, true) > 0) return false;
       inside += end - first;
     }
+    // Nearly each row has a folder of its own, and these hold over 5 % more files than the rule
+    // finds.
     return folders.size() * 10 >= table.paths.hits * 9 && inside * 20 > table.paths.hits * 21;
   });
 }
@@ -246,6 +249,7 @@ Result<std::vector<FileTable>> FindRowFolders(const Study& study, const mapping:
                       table.path.find(":%") == std::string::npos,
                       study.links.Of(*trial.anchor) != nullptr);
   });
+  // Greedy set packing: the best trial first, and none that shares a file with a chosen one.
   std::vector<bool> taken(states->size());
   for (FolderTrial& trial : trials) {
     if (std::ranges::any_of(trial.table.files,

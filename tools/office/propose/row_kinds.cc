@@ -29,6 +29,8 @@ mapping::RowCondition ConditionOfKind(const std::pair<const Field*, std::string>
   return {kind.first->value, kind.second, *mapping::RowTemplate::Parse(kind.first->value)};
 }
 
+// A "kind" is one value of a column with few values (a "sorter"), such as storage = 'disk'. For
+// each kind, this counts the rows that have a path, and those whose file exists.
 Result<KindCounts> CountKinds(const Fields& fields, const FileIndex& index, const FileTable& table,
                               const std::vector<mapping::RowCondition>& given) {
   const std::vector<std::string> of_path = table.rule.path.Columns();
@@ -146,6 +148,8 @@ Status AddOtherKinds(const Fields& fields, const FileIndex& index, const mapping
   ASSIGN_OR_RETURN(const std::string number, WrittenNumber(given, *given.attachments().Find(name)));
   const auto fitting = FittingKinds(counts);
   const HitRate& left_out = counts.all.left_out;
+  // The broadest rule that fits: for all rows, else for the one kind that has all files, else for
+  // each further value of the column that the given rules test.
   if (left_out.share() >= 0.9 || (left_out.hits > 0 && fitting.empty() && conditions.empty())) {
     rules->push_back(OwnFilesRule(name.Display(), number, {}));
   } else if (!fitting.empty()) {

@@ -13,6 +13,8 @@
 namespace kembar::propose {
 namespace {
 
+// The agent "watches" a table for values that look like references to files, but that no rule
+// covers. This turns each such find into a proposed rule, once for each column and kind of row.
 class WatchedRuleFinder {
  public:
   WatchedRuleFinder(const FileIndex& index, const mapping::Mapping& mapping, const TableName& table,
@@ -128,6 +130,7 @@ std::map<TableName, ProposedRule> MembersByName(const Fields& fields,
 Status AddWatchedRules(const Fields& fields, const FileIndex& index,
                        const mapping::Mapping& mapping, std::vector<ProposedRule>* rules) {
   constexpr size_t kValueBytesMax = 300;
+  // A table with several [[member]] rules is watched only if all of them say so.
   std::map<TableName, bool> watched;
   for (const mapping::PackageTable& rule : mapping.packages()) watched[rule.table] = rule.watch;
   for (const mapping::MemberTable& rule : mapping.members())

@@ -55,6 +55,8 @@ void WriteTimes::NoteFiles(const Field& target,
   std::erase_if(compared_, [&target](const auto& one) { return one.first.second == &target; });
 }
 
+// Scanning is costly, so each target is read once, and all share a budget of rows. A target beyond
+// the limits has no clocks, and proves nothing.
 const std::vector<WriteTimes::Clock>& WriteTimes::ClocksOf(const Field& target) {
   const auto [at, is_new] = clocks_.try_emplace(&target);
   std::vector<Clock>& clocks = at->second;
@@ -91,6 +93,9 @@ const std::vector<WriteTimes::Clock>& WriteTimes::ClocksOf(const Field& target) 
   return clocks;
 }
 
+// A nearest-neighbour test. A row agrees if the id that it names is among the few ticks that are
+// nearest to its own time. By chance that has the probability tied / ticks, so `evidence` sums the
+// negative logarithms of these. `needed` is the share of distinct ids that must agree.
 TimeCorrelation WriteTimes::Agreeing(const Field& field, const std::vector<Value>& times,
                                      const Clock& clock, int64_t shift_s, double needed) {
   const auto& ticks = clock.ticks;
@@ -104,6 +109,7 @@ TimeCorrelation WriteTimes::Agreeing(const Field& field, const std::vector<Value
     const int64_t id = IdSet().Add((*field.sample)[row].value_or(""));
     const std::optional<int64_t> own = TickOf(times[row]);
     if (id == 0) continue;
+    // Stop early when so many ids have failed that `needed` is out of reach.
     if (Ratio(tried.size() - agreed.size(), field.ids.size()) > 1.1 - needed && tried.size() > 16)
       return {};
     tried.insert(id);

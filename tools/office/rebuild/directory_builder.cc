@@ -241,6 +241,7 @@ Result<DirectoryState> InspectDirectory(const restore::FilesCopy& copy,
   }
   DirectoryState state;
   for (const std::string& mount : scan.mounts) state.mounts[mount] = {};
+  // The directories that must exist. It is closed under parents, so `need` stops at a known one.
   std::set<std::string> needed = {""};
   const auto need = [&needed](std::string path) {
     while (needed.insert(path).second) path = ParentOf(path);
@@ -271,6 +272,8 @@ Result<DirectoryState> InspectDirectory(const restore::FilesCopy& copy,
     need(ParentOf(path));
     scan.files.erase(path);
   }
+  // The files that look restored, and those that stay, were erased from the scan. So a file that
+  // differs is both `lacking` and `other`.
   for (const auto& [path, facts] : scan.files) state.other.push_back(path);
   for (const auto& [path, facts] : scan.directories) {
     if (!needed.contains(path)) {
@@ -300,6 +303,7 @@ Result<std::vector<DiskFacts>> ProbeMounts(const DirectoryState& state,
     struct statvfs disk_space {};
     if (::stat(path.c_str(), &facts) != 0 || ::statvfs(path.c_str(), &disk_space) != 0)
       return SystemError(Msg("read {}", {path}));
+    // Mounts of one device share its free space, so their needs are summed.
     auto disk = std::ranges::find(disks, facts.st_dev, &DiskFacts::device);
     if (disk == disks.end()) {
       disk = disks.insert(disk,

@@ -116,6 +116,7 @@ Result<restore::ExtensionFacts> TryExtensions(postgres::Connection* admin,
     }
     return {};
   };
+  // A dry run: DDL is transactional, so the rollback removes the trial role and all extensions.
   RETURN_IF_ERROR(admin->Execute("BEGIN"));
   const Status tried = try_all();
   RETURN_IF_ERROR(admin->Execute("ROLLBACK"));

@@ -136,6 +136,8 @@ Msg Unconfirmed::Advice() const {
              : Msg("The revocation is not confirmed: {}. Unless that was done, run there:", {why});
 }
 
+// A peer's verdicts are positional: the n-th is about the n-th revocation in the node's list. The
+// result is grouped twice: each member's revocations by obstacle, then members with equal groups.
 std::vector<Unconfirmed> FindUnconfirmed(const Revocations& file, const std::string& institution,
                                          const std::vector<std::string>& members,
                                          const v1::RevocationStatus* node) {

@@ -166,6 +166,8 @@ Result<InitialSyncStatus> WatchInitialSync(const std::string& http, const Initia
   std::optional<double> first_share;
   DiskAdviser adviser;
   uint64_t reached = 0;
+  // A watchdog, not a time limit: it runs only while the agent is unreachable, or has an alarm and
+  // makes no progress.
   auto stuck = client::Deadline::After(kCopyStuckAfter);
   while (true) {
     Result<InitialSyncStatus> state = FetchInitialSyncStatus(http);

@@ -152,6 +152,8 @@ Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRe
                       Msg::Plain(address));
 }
 
+// The sites do not trust each other's certificates yet, so each proves that it knows `key`, which
+// comes from the typed code. The host's proof covers the fresh nonce, so it cannot be replayed.
 Result<JoinResult> AskHost(const std::string& address, const std::string& key,
                            const JoinGuest& guest, bool binding) {
   v1::JoinRequest request;

@@ -14,6 +14,8 @@
 namespace kembar::office {
 namespace {
 
+// "Late" data is what SPSE has accepted on an old server, and what the state restored by a takeover
+// lacks. A "find" lists it by package, for one database, folder or quarantine.
 std::vector<Msg> LateLines(const TakeoverHistory& history, const PackageLabels& labels,
                            const std::string& only, const Msg& heading) {
   std::vector<Msg> lines;
@@ -60,6 +62,7 @@ std::vector<LateFind> FindsOfQuarantines(const std::vector<QuarantinedRecords>& 
     for (const v1::Record& record : quarantine.records) {
       const std::string& item = record.item();
       const NewestInQuarantine& newest = items.at({record.package(), item});
+      // Several quarantines may have the item. Only its newest record counts, so it is listed once.
       if (newest.record == &record && newest.standing == QuarantineStanding::kMissing)
         find.Add(record.package(), item.starts_with(kDocumentPrefix),
                  item.substr(item.find('/') + 1));
@@ -116,6 +119,8 @@ Msg LateAboveText(const TakeoverHistory& history) {
   return Msg(sum, {RowsAndFilesMsg(rows, files)}) + "\n";
 }
 
+// A replaced agent that still raises its alarm shows that its server runs. The alarm's first value
+// is that host.
 Msg UnfinishedListText(const client::LogHandle& handle, const TakeoverHistory& history) {
   std::set<std::string> hosts;
   for (const client::NodeView& node : handle.cluster()->nodes()) {

@@ -61,6 +61,8 @@ Result<SourceInLog> AskAboutSource(const client::LogHandle& handle, client::Node
   return found;
 }
 
+// Computes SourceInLog::had_content. Versions come newest first, and the last one that is looked at
+// is the one from before the histories separated.
 Result<bool> LogHadContent(LogHistory* log, const NewestInQuarantine& newest, uint64_t moved) {
   const v1::Record& record = *newest.record;
   const HistoryQuery query{record.package(), record.item(), kNewestRecord, /*older=*/true};
@@ -237,6 +239,8 @@ Result<ResubmitResult> Resubmit(const client::LogHandle& handle, const Quarantin
       }
     }
   }
+  // Append in the original order. An interrupted run is safe to repeat, because what it has
+  // appended is then judged kPresent.
   std::ranges::sort(absent, {}, [](const v1::Record* record) {
     return std::pair(record->epoch(), record->index());
   });

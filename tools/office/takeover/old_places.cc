@@ -69,6 +69,8 @@ class LateOwners {
   }
 
   // Adds the rows that were taken.
+  // A row without a package inherits that of a row which names its number. Such chains come in any
+  // order, so this iterates to a fixed point.
   void Settle(LateFind* find) {
     for (bool grown = true; std::exchange(grown, false);) {
       for (LateRow& row : rows_) {
@@ -110,6 +112,8 @@ class LateOwners {
   std::map<std::string, std::string, std::less<>> files_;
 };
 
+// The database is examined before the folder, because its late rows tell the packages of late files
+// (`owners_`), and its canary tells whether the server is a clone (`is_clone_`).
 class Examination {
  public:
   Examination(const client::LogHandle& handle, history::LogReader* log_history,
@@ -163,6 +167,8 @@ class Examination {
     if (!compared.ok()) find.unexamined = compared.what().English();
     if (!compared.ok() && earlier != nullptr) find.packages = earlier->packages;
     if (compared.ok() && find.packages.empty() && earlier == nullptr) return {};
+    // `parted_at` is part of the find's item. A repeated examination reuses it, and so replaces its
+    // earlier result. A new find must not overwrite another one.
     find.parted_at = earlier != nullptr ? earlier->parted_at : divergence.last;
     if (earlier == nullptr && takeover_history_.finds.contains(find.Item()))
       find.parted_at = now.last;

@@ -120,6 +120,8 @@ Result<restore::Losses> AskSourcesAgain(const client::LogHandle& handle,
                      {},
                      {},
                      Msg("stop SPSE and its scheduled jobs there, and type the command again")};
+  // Only the application's data shows that SPSE still works. The agent writes canaries and reports
+  // even when SPSE is stopped.
   std::set<NameId> counted;
   const auto take = [&](const LoggedVersion& one) {
     const ItemName name = ParseItem(one.item);

@@ -313,6 +313,8 @@ Result<LaterWork> CountLaterWork(LogReader* log, const TransactionBoundary& afte
                                  const std::map<std::string, std::string>& rows) {
   LaterWork work;
   if (rows.empty()) return work;
+  // `open` has the rows of the transaction that is being read. A row that both the largest change
+  // and another one have written is in both of the other sets.
   std::set<std::string_view> open, of_largest, of_others;
   TransactionScan scan{.after = after, .until = until, .skips_copies = true};
   scan.on_row = [&](const Version& row) {

@@ -127,6 +127,8 @@ Result<std::optional<UndoObstacle::Kind>> ReferenceChecker::Judge(
   return Found();
 }
 
+// Each wanted parent is looked for in three sources, and its children leave `children` at the first
+// hit: among the displaced rows (an obstacle), in the plan (they share its fate), in the database.
 Status ReferenceChecker::CheckParents(const Parent& parent, Children children,
                                       const std::vector<PlannedRow>& rows,
                                       UndoObstacles* obstacles) {
@@ -175,6 +177,7 @@ Status ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows,
                                        UndoObstacles* obstacles) {
   for (auto& [parent, children] : std::exchange(wanted_, {}))
     RETURN_IF_ERROR(CheckParents(parent, std::move(children), rows, obstacles));
+  // The transitive closure, with a worklist: a row is held back if its planned parent is.
   std::vector<size_t> next;
   for (const auto& one : *obstacles) next.push_back(one.first);
   while (!next.empty()) {

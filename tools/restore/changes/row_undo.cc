@@ -30,6 +30,7 @@ capture::Row WithValues(capture::Row row, const capture::Row& values) {
 }
 
 void RowUndo::TakeChosen(const capture::Row* before, const capture::Row* after) {
+  // If `before` is not what the last chosen transaction has left, another one has come between.
   TakeOther(before);
   if (before != nullptr && after != nullptr) {
     TakeUpdate(*before, *after);
@@ -42,6 +43,8 @@ void RowUndo::TakeChosen(const capture::Row* before, const capture::Row* after) 
   }
 }
 
+// Chosen updates of a column form a run from `earlier` to `wrong`. Another transaction's write ends
+// the run ("overtakes" it). The next chosen update starts a new one, and only that can be undone.
 void RowUndo::TakeUpdate(const capture::Row& before, const capture::Row& after) {
   for (size_t i = 0; i < before.columns.size(); ++i) {
     const capture::Value& was = before.values[i];
@@ -58,6 +61,8 @@ void RowUndo::TakeUpdate(const capture::Row& before, const capture::Row& after) 
   }
 }
 
+// `after` is the row as another transaction has left it. If it fills the key of a deleted row with
+// a different row, the deleted one is displaced, and the history starts again for the new row.
 void RowUndo::TakeOther(const capture::Row* after, uint64_t change) {
   const bool waits = is_waiting();
   if (waits && after == nullptr) return;
@@ -125,6 +130,8 @@ void EqualRowsUndo::TakeChosenDeletion(uint64_t number) {
   TakeOtherDeletion(number);
 }
 
+// Equal rows are numbered without gaps, so deleting number n leaves at most n - 1. `count_` is that
+// bound, and `waiting_` counts the chosen deletions that no added row has made up for.
 void EqualRowsUndo::TakeOtherDeletion(uint64_t number) { count_ = std::min(count_, number - 1); }
 
 uint64_t EqualRowsUndo::TakePresent(uint64_t count) {

@@ -33,6 +33,9 @@ struct RowsOfNumber {
   std::string foreign_path;      // all were deleted, and another row leads to this now
 };
 
+// Rows often name a file by a number, which is the key of a row in a table of files. `items` are
+// all rows that have ever had one number. The application may reuse it after a deletion, and a row
+// that comes back must not lead to somebody else's file.
 Result<RowsOfNumber> ReadNumberAt(const std::map<std::string, ItemVersions>& items,
                                   uint64_t boundary) {
   RowsOfNumber found;
@@ -351,6 +354,8 @@ FilesReport UndoFiles::Report() const {
     }
     report.missing.push_back({file->package, path, std::move(why)});
     report.restorable.push_back(path);
+    // Each version is current from its index to `until`. One restore can bring all of them only if
+    // these intervals intersect.
     report.as_of = std::max(report.as_of, file->own->index);
     until = std::min(until, file->until);
   }

@@ -256,6 +256,8 @@ Status UndoHistory::TakeChanged(const ChangedKey& key, const Transaction& change
   return {};
 }
 
+// The log is replayed once, in order, and `read_` is the cursor. Follow takes the transactions
+// between the chosen changes, but only for the keys that an earlier chosen change has written.
 Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::ForeignKey>& keys) {
   RETURN_IF_ERROR(Follow(change.before.index));
   read_ = change.before;
@@ -269,6 +271,9 @@ Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::F
     }
     RETURN_IF_ERROR(FollowNewKeys(reinsertions));
   }
+  // The log shows an update of a key as a deletion and an insertion. Undoing only the deletion
+  // would double the row. So a change that does both in one family of tables is refused, except for
+  // the pairs that are recognised as reinserted.
   std::map<TableName, TableName> heads;
   std::set<TableName> adds, removes;
   const auto take = [&](const ChangedKey& key) -> Status {
@@ -400,6 +405,8 @@ Result<bool> UndoHistory::Existed(const TableName& table, const sql::RowKey& key
   return existed_[{item, child.before}] = found;
 }
 
+// `ended_` is a prefilter, as a Bloom filter is: a miss is certain, and a hit is checked in the
+// log.
 Result<bool> UndoHistory::IsReplaced(const TableName& table, const sql::RowKey& key,
                                      uint64_t boundary) {
   const std::string item = ItemOfKey(table, key);

@@ -188,6 +188,8 @@ void HoldBack(const UndoObstacles& obstacles, DraftPlan* plan) {
 
 }  // namespace
 
+// Plans every row first, and then takes out those with an obstacle. Obstacles, files and references
+// name rows by their index in `plan.rows`, so all are found before HoldBack compacts that vector.
 Result<UndoPlan> PlanUndo(postgres::Connection* connection,
                           const history::CapturedDatabase& present, UndoHistory* history,
                           UndoFiles* files) {

@@ -460,6 +460,9 @@ bool LooksRestored(const files::FileFacts& facts, const Document& document,
          (!keeps.modes || HasMode(facts, document));
 }
 
+// A pipeline with group commit. Up to kRunsAtOnce runs of files are written in parallel, and are
+// collected in order. Files that wait for a sync are gathered up to a limit of number, bytes or
+// time, so that they share it. `each` hears of a file only after NameWaiting.
 Status RestoreEach(client::Fetcher* fetcher, const std::vector<files::PlacedDocument>& documents,
                    const files::Tree& tree, const RestoreRules& rules, const OnRestored& each) {
   Restorer restorer(fetcher, documents, tree, rules);

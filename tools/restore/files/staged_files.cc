@@ -80,6 +80,8 @@ StagedFiles::~StagedFiles() {
   }
 }
 
+// Commits or rolls back one entry. Place has kept an overwritten file under the name `replaced`, so
+// a rename brings it back. It runs in the destructor, and is best effort.
 void StagedFiles::CleanUp(const Entry& entry) const {
   const Result<Fd> parent = tree_.OpenParent(entry.path);
   if (!parent.ok()) return;

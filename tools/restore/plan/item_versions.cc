@@ -63,6 +63,8 @@ std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
     history.push_back({one.package, one.item, one.index, one.time_us, one.deleted, one.payload});
   const LoggedContents contents = ContentsOf(std::move(history));
   const uint64_t last = LastOwnVersion(versions, held.index);
+  // A file may be recorded after `held` although it was written before. It is still the package's
+  // own if its mtime says so, and the path was not given to another file in between.
   const auto is_own = [&](const LoggedContent& one) {
     return one.index <= held.index ||
            (one.index <= last && one.document.mtime_ns / 1'000 <= held.time_us);
@@ -74,6 +76,7 @@ std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
   const LoggedContent* const chosen = ChooseVersion(contents, stated, transit);
   if (chosen == nullptr) return std::nullopt;
   const Flaw mismatch = MismatchOf(*chosen, stated);
+  // A row that states neither size nor hash fits any content, and so proves nothing.
   const bool proven =
       mismatch == Flaw::kNone && std::ranges::count(stated, StatedFile()) < std::ssize(stated);
   const LoggedContent& newest = contents.front();

@@ -49,6 +49,7 @@ Result<std::vector<history::Version>> FindDependents(history::LogReader* log,
   std::vector<history::Version> all;
   std::set<std::string> seen;
   for (const history::Version& row : rows) seen.insert(row.item);
+  // Breadth-first search along the foreign keys. `rows` is the frontier, and `seen` ends cycles.
   while (!rows.empty()) {
     std::vector<history::Version> children;
     for (const postgres::ForeignKey& key : former_keys) {
@@ -100,6 +101,7 @@ Result<std::vector<InheritedRow>> FindInherited(history::LogReader* log,
                    mapping::Mapping::Parse(captured.mapping, "mapping"));
   mapping::PackageIndex packages(&mapping);
   packages.NotePackage(package);
+  // A row gets its package from its parent, so the tables are read parents first.
   std::multimap<size_t, capture::TableShape> by_rank;
   for (const auto& [name, shape] : shapes) {
     packages.Learn(shape);

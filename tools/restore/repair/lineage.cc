@@ -157,6 +157,8 @@ TableStage Lineage::StageOf(const TableName& table, const std::vector<std::strin
   return {bare};
 }
 
+// Follows the last stage's table by its OID. Each later copy of the table is a stage. The records
+// between copies only say that the table awaits one, and count only if they prove a plain rewrite.
 void Lineage::AddOwnStages(TableEvolution* evolution) const {
   const TableShape* whole = nullptr;
   std::vector<const TableShape*> marks;  // the table's records since `whole`
@@ -186,6 +188,7 @@ void Lineage::AddOwnStages(TableEvolution* evolution) const {
     evolution->push_back({*whole, evolution->back().index, TableStage::Kind::kRestored});
 }
 
+// Where the OID ends, continues with the next copy under one of the table's names. False: none.
 bool Lineage::AddSuccessor(TableEvolution* evolution) const {
   const TableStage last = evolution->back();
   const std::string& database = last.shape.identity.database;
@@ -210,6 +213,8 @@ bool Lineage::AddSuccessor(TableEvolution* evolution) const {
   return true;
 }
 
+// Alternates between following the OID and the name, until it meets a present table with that OID.
+// If the log ends first, the present table is chosen by name.
 TableEvolution Lineage::Follow(const TableStage& first, const TableShapes& present) const {
   TableEvolution evolution = {first};
   for (bool goes_on = first.index != 0; goes_on; goes_on = AddSuccessor(&evolution)) {

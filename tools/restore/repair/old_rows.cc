@@ -100,6 +100,8 @@ std::string OldRowFitter::Way::FirstNameOf(const std::string& column) const {
   return name.value_or(column);
 }
 
+// The migration steps from `first` to today's table. All rows of one stage share them, so they are
+// cached.
 OldRowFitter::Way* OldRowFitter::WayOf(const TableStage& first) {
   const TableName& name = first.shape.name;
   const auto [found, is_new] =
@@ -144,6 +146,7 @@ Result<OldRow> OldRowFitter::Fit(const history::Version& version, uint64_t until
     const std::string& column = carried.row.columns[i];
     capture::Value& value = carried.row.values[i];
     bool unknown = carried.unknown.contains(column);
+    // The column may hold a renamed one's data. Its fill is trusted only if all rows have it today.
     if (carried.suspects.contains(column)) {
       ASSIGN_OR_RETURN(const Usual usual, UsualOf(table.name, column));
       unknown = unknown || !usual.uniform || usual.value != value;
@@ -162,6 +165,9 @@ Result<OldRow> OldRowFitter::Fit(const history::Version& version, uint64_t until
   return old;
 }
 
+// Applies one step. Each column inherits the flags of its source column (taint tracking), so a
+// doubt survives all later steps. `spare` are the columns whose values this step drops. If columns
+// are matched only by name, a new column may be one of them, renamed.
 Result<OldRowFitter::Carried> OldRowFitter::Carry(Step* step, const Carried& row) {
   capture::FitNotes notes;
   const capture::Row fitted = step->fit.Apply(row.row, &notes);

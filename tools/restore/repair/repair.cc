@@ -437,6 +437,7 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, history::LogRe
   if (written && rules.before_commit) {
     if (const Status done = rules.before_commit(); !done.ok()) return sql::RolledBack(done);
   }
+  // A rollback does not undo setval, so sequences are raised only just before the commit.
   for (const LowSequence& low : report->sequences) {
     if (written) RETURN_IF_ERROR(RaiseSequence(connection, low.name, low.needed));
   }

@@ -22,6 +22,8 @@ Result<PlannedRow> PlanRow(OldRowFitter* old_rows, const FloatText& floats,
                                                planned.row.values.end());
   history::Version put{.index = logged.index,
                        .payload = capture::EncodeRow(planned.row.columns, values)};
+  // A row's item comes from its key, or from its hash if it has none. Rewriting floating-point
+  // numbers can change either, so this runs again afterwards. That does not count as `renamed`.
   const auto name = [&]() -> Status {
     ASSIGN_OR_RETURN(planned.key, sql::KeyOf(planned.row, planned.table->key));
     const std::vector<std::string_view> key(planned.key.begin(), planned.key.end());

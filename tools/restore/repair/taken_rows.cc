@@ -57,6 +57,8 @@ std::vector<TakenRows::Reference> TakenRows::ReferencesTo(const PlannedRow& row)
   return references;
 }
 
+// The packages of the database's row with these values. It recurses upwards through PackagesOf, and
+// is memoized in `packages_`.
 Result<TakenRows::Packages> TakenRows::PackagesAt(const Reference& reference) {
   const auto [known, is_new] = packages_.try_emplace(reference);  // this also ends a cycle
   if (!is_new) return known->second;
@@ -171,6 +173,7 @@ void TakenRows::StayAway(const PlannedRow& row) {
   for (Reference& reference : ReferencesTo(row)) away_.insert(std::move(reference));
 }
 
+// The memo is first seeded with the planned rows, so that packages are judged as after the repair.
 Result<std::vector<PlannedRow>> TakenRows::TakeTied(std::vector<PlannedRow>* plan) {
   packages_.clear();
   for (const PlannedRow& row : *plan) {
@@ -188,6 +191,8 @@ Result<std::vector<PlannedRow>> TakenRows::TakeTied(std::vector<PlannedRow>* pla
     if (package != kNoPackage && package != LoggedPackageOf(row)) AddAway(row.item);
   }
   const auto is_away = [this](const Reference& parent) { return away_.contains(parent); };
+  // Iterate to a fixed point: a missing row that stays away takes its own children with it. A row
+  // that exists is only left unchanged, so its children still have their parent.
   std::vector<PlannedRow> tied;
   for (bool more = !away_items_.empty(); std::exchange(more, false);) {
     for (PlannedRow& row : std::exchange(*plan, {})) {

@@ -94,6 +94,7 @@ Status FloatText::Rewrite(std::span<history::Version> rows) const {
     return {};
   };
   ASSIGN_OR_RETURN(const std::optional<RefusedPart> refused, TryInSavepoint(connection_, ask));
+  // One bad value fails the whole query. Bisect until only its row is left out.
   if (refused) {
     if (rows.size() == 1) return {};
     RETURN_IF_ERROR(Rewrite(rows.first(rows.size() / 2)));

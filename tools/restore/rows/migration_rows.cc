@@ -212,6 +212,7 @@ Result<UnknownValues> FindUnknowns(history::LogReader* log,
     if (mark.item != query.item_prefix) return {};
     ASSIGN_OR_RETURN(const auto tables,
                      capture::DecodeUncopied(mark.payload).Prepend(mark.Which()));
+    // The empty column name means that the table lacks whole rows.
     for (const TableName& table : tables) found.values[table].insert("");
     if (!tables.empty()) first = std::min(first, mark.index);
     return {};

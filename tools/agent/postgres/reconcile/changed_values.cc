@@ -39,6 +39,9 @@ ChangedValues::ChangedValues(const Reconciliation& job, const TableShape& table,
       incident_(job.damage->IncidentOf(table.name)),
       table_history_(table_history) {}
 
+// Chooses what can prove damage. If the stream has brought every update, any difference from the
+// newest version does. Otherwise a difference may be a missed update, and only a row that has gone
+// back to an older version is suspect.
 Status ChangedValues::Prepare() {
   constexpr uint64_t kMemoryBytes = uint64_t{4} << 20;
   proof_ = Proof::kNothing;
@@ -163,6 +166,8 @@ Result<bool> ChangedValues::UndoKnownDamage(const Versions& versions, capture::R
   return visible;
 }
 
+// A row is damaged if it is `suspect` by the proof, or `named` by an incident. A named row is
+// checked even if it equals the log, because the log may have received the damaged value since.
 Result<std::optional<ChangedValues::Good>> ChangedValues::Check(const sql::FoundRow& found,
                                                                 const std::string& package,
                                                                 bool same) {

@@ -47,6 +47,7 @@ void LogWriter::Push(Batch batch, bool expedite) {
   collected_.push_back(std::move(batch));
   expedite_ = expedite_ || expedite || progress_.waiting_bytes >= kGatherBytesMax ||
               collected_.size() >= kBatchesInFlightMax / 4;
+  // The first batch has woken the thread, which is gathering now.
   if (!expedite_ && collected_.size() > 1) return;
   lock.Unlock();
   appender_.Wake();
@@ -65,6 +66,8 @@ std::vector<Batch> LogWriter::TakeCollected() {
   return std::exchange(collected_, {});
 }
 
+// Group commit: wait for the first batch, gather more for kGatherFor, and send all without waiting
+// for acknowledgements. These come in order, so `sent_` is a FIFO queue.
 Status LogWriter::Write(const std::stop_token& stop, const std::string& source, uint64_t position) {
   const std::stop_callback wake(stop, [this] { appender_.Wake(); });
   RETURN_IF_ERROR(appender_.Start());

@@ -73,6 +73,8 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const common::PostgresCo
   const double lag = AgeSeconds(s.caught_up_us, now_us);
   const auto critical_lag = static_cast<double>(config.lag_critical_s);
   const bool copies = WaitsForCopy(s, config, now_us);
+  // This process has never caught up, so there is no lag to measure. A long copy is normal. It
+  // becomes critical only if it has been failing, or without progress, for the critical lag.
   if (s.caught_up_us == 0) {
     const int64_t since_us =
         s.failing_since_us != 0 ? s.failing_since_us : std::max(s.progress_us, s.started_us);
