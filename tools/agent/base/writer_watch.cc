@@ -246,7 +246,7 @@ Status WriterWatch::Poll(const std::function<void()>& wake) {
   shared_.polled = true;
   bool changed = shared_.holds && (!ours || items_.IsStopped());
   if (changed) shared_.holds = shared_.may_report = false;
-  // An agent that cannot reach its source is never admitted. Its trouble must be reported all the
+  // An agent that cannot reach its source is never admitted. Its errors must be reported all the
   // same, unless the source is that of another machine.
   if (!self_.held && !shared_.refusal && !shared_.may_report) {
     const bool near =

@@ -33,7 +33,7 @@ void ContentLineage::NoteMissed(const files::TreeScan& scan, const ChangeHints& 
            !scan.directories.contains(event.path);
   };
   candidates_.NoteScan(due_ns, since.lost || std::ranges::any_of(since.events, is_unseen));
-  // Its new place may also be a row, or another directory.
+  // It may also have moved into a row, or to another directory.
   candidates_.NoteUnseenUntil(due_ns);
 }
 

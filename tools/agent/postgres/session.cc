@@ -45,8 +45,8 @@ Status Session::Next() {
 Status Session::Boundary() {
   stream_.NoteBoundary();
   SessionState situation = CurrentState();
-  for (size_t place = 0; place < kSideJobCount; ++place) {
-    const auto job = static_cast<SideJob>(place);
+  for (size_t index = 0; index < kSideJobCount; ++index) {
+    const auto job = static_cast<SideJob>(index);
     if (!jobs_.IsDue(job, situation)) continue;
     RETURN_IF_ERROR(RunJob(job));
     situation = CurrentState();
@@ -89,9 +89,9 @@ Status Session::RunJob(SideJob job) {
   }
   jobs_.NoteEnded(job, result, began_ms, MonoMs());
   const Status failure = jobs_.Trouble(MonoMs());
-  const std::string trouble = failure.ok() ? "" : postgres::BriefLoginError(failure).ToString();
+  const std::string error = failure.ok() ? "" : postgres::BriefLoginError(failure).ToString();
   stats_.side_cause = client::CauseOf(failure);
-  if (std::exchange(stats_.side_trouble, trouble) != trouble) context_->Publish();
+  if (std::exchange(stats_.side_trouble, error) != error) context_->Publish();
   return stream_.failure();
 }
 

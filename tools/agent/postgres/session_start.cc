@@ -77,13 +77,13 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     const client::Millis pause = pauses.After(status.message(), ReachOf(stats, context->began_us));
     // Another version or another writer lasts until somebody acts. One line is enough for that.
     const bool lasts = status.cause() == Cause::kVersionsDiffer || context->writer->refusal();
-    const std::string trouble = postgres::BriefLoginError(status).ToString();
-    if (!lasts || stats.trouble != trouble) {
+    const std::string error = postgres::BriefLoginError(status).ToString();
+    if (!lasts || stats.trouble != error) {
       LogError("source={} {}; trying again in {} ms", context->config.postgres->Source(),
                status.ToString(), pause.count());
     }
     stats.state = "waiting";
-    stats.trouble = trouble;
+    stats.trouble = error;
     stats.trouble_cause = client::CauseOf(status);
     if (stats.failing_since_us == 0) stats.failing_since_us = WallUs();
     ++stats.reconnects;

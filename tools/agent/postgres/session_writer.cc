@@ -66,13 +66,13 @@ Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdent
                        "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())"));
   // A takeover leaves a token in the database that it has restored. Its order to move the source
   // admits only an agent that shows this token.
-  ASSIGN_OR_RETURN(const std::string mark,
+  ASSIGN_OR_RETURN(const std::string token,
                    common::ReadTakeoverMark(database_.connection(), server.database));
   Result<client::WriterGate::Admission> admission =
       context_->writer->Admit({.place = database_.connection()->where(),
                                .object = postgres::Text(started) + " " + server.database,
                                .trace = trace,
-                               .mark = mark},
+                               .mark = token},
                               stop_);
   // Another database under this name is a wrong setup, which ends the agent at its start.
   if (!admission.ok() && context_->writer->refusal() == Condition::kWriterRefused) {

@@ -22,7 +22,9 @@ uint64_t MixedHash(uint64_t hash, capture::ValueView value) {
   return (((hash ^ (hash >> 29)) * kOddFactor) + own) | (uint64_t{1} << 63);
 }
 
-uint64_t HashOfPlace(const Version& row) { return MixedHash(MixedHash(0, row.package), row.item); }
+uint64_t HashOfPackageAndItem(const Version& row) {
+  return MixedHash(MixedHash(0, row.package), row.item);
+}
 
 // The shape of the name at this record, or the next one that it gets. Null: there is none.
 const capture::TableShape* ShapeFrom(const capture::SchemaHistory& history, const TableName& name,
@@ -75,7 +77,7 @@ Result<GoneRows> GoneRows::Read(LogReader* log, const capture::SchemaHistory& hi
                         .as_of = AtIndex(span.until),
                         .deleted = true},
                        [&](const Version& row) {
-                         if (row.index > span.from) touched.push_back(HashOfPlace(row));
+                         if (row.index > span.from) touched.push_back(HashOfPackageAndItem(row));
                        }));
   if (touched.empty()) return gone;
   std::ranges::sort(touched);
@@ -84,7 +86,7 @@ Result<GoneRows> GoneRows::Read(LogReader* log, const capture::SchemaHistory& hi
   gone.PairColumns(*before, after != nullptr ? *after : *before);
   ASSIGN_OR_RETURN(const uint64_t since, RecordBeforeNewRows(log, history, span));
   const auto take_old = [&](const Version& row) {
-    const bool is_touched = std::ranges::binary_search(touched, HashOfPlace(row));
+    const bool is_touched = std::ranges::binary_search(touched, HashOfPackageAndItem(row));
     // The database never had a row that a person has appended to the log.
     if (!row.source.starts_with(kDatabaseSources) || (!is_touched && row.index > since)) return;
     gone.rows_.push_back({.hashes = gone.HashesOf(row, /*is_old=*/true),

@@ -73,7 +73,7 @@ class GoneRows {
   struct OldRow {
     Hashes hashes;
     uint64_t item = 0;
-    uint32_t package = 0;  // its place in packages_
+    uint32_t package = 0;  // its index in packages_
     uint32_t settled = 0;  // in the first of equal rows: so many of them are not looked for
     Fate fate = Fate::kUntouched;
   };
@@ -101,7 +101,7 @@ class GoneRows {
   bool keeps_file_ = false;  // a copy has found the table neither rewritten nor truncated
   bool is_filled_ = false, is_continued_ = false, awaits_refill_ = false;
   std::vector<OldRow> rows_;                            // sorted by their values
-  std::vector<std::pair<uint64_t, size_t>> by_key_;     // places in rows_, sorted
+  std::vector<std::pair<uint64_t, size_t>> by_key_;     // indexes into rows_, sorted
   std::vector<std::pair<uint32_t, uint64_t>> unknown_;  // package and `rest` of each new row
   uint64_t survivors_ = 0;
   std::vector<std::string> packages_;

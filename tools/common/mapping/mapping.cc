@@ -195,28 +195,28 @@ void Mapping::Store(const ConfigFile& file) {
     return std::ranges::any_of(file.All(kind),
                                [key](const ConfigSection& one) { return !one.Json(key).empty(); });
   };
-  const bool later_ways = members_.size() > member_ranks_.size() || has_key("member", "where") ||
-                          has_key("attachment", "where");
+  const bool later_features = members_.size() > member_ranks_.size() ||
+                              has_key("member", "where") || has_key("attachment", "where");
   const bool hashes = HashesAValue(file);
-  if (!attachments_.tables().empty() || later_ways || has_key("member", "confirmed") ||
+  if (!attachments_.tables().empty() || later_features || has_key("member", "confirmed") ||
       has_key("member", "watch") || has_key("package", "watch")) {
     stored_ = kStoredHeading;
     for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
       const std::string_view name = kRuleKinds[kind];
-      const bool later = (later_ways && (name == "member" || name == "attachment")) ||
+      const bool later = (later_features && (name == "member" || name == "attachment")) ||
                          (hashes && kind >= kFirstRuleKinds);
       const std::string_view usual = later ? kLaterRule : kind < kFirstRuleKinds ? "" : kHiddenRule;
       size_t nth = 0;
       for (const ConfigSection& section : file.All(name)) {
         const bool folders = NeedsFolders(*this, name, nth++);
-        const std::string mark(folders ? kRuleOf04 : usual);
-        stored_ += "\n" + mark + "[[" + kRuleKinds[kind] + "]]\n";
+        const std::string prefix(folders ? kRuleOf04 : usual);
+        stored_ += "\n" + prefix + "[[" + kRuleKinds[kind] + "]]\n";
         for (const auto& [key, text] : section.Texts()) {
           const bool later_key = key == "confirmed" || (key == "name" && name == "files");
           stored_
               .append(folders || key == "watch" ? kRuleOf04
                       : later_key               ? kLaterRule
-                                                : std::string_view(mark))
+                                                : std::string_view(prefix))
               .append(key)
               .append(" = ")
               .append(section.Json(key))
@@ -487,16 +487,16 @@ bool Mapping::LeadsAlike(const Mapping& other, const TableName& root) const {
     return rules;
   };
   if (FindMember(root) == nullptr) return false;
-  std::vector<TableName> way = {root};
-  for (size_t i = 0; i < way.size(); ++i) {
-    if (const PackageTable* package = FindPackage(way[i])) {
-      const PackageTable* same = other.FindPackage(way[i]);
+  std::vector<TableName> ancestors = {root};
+  for (size_t i = 0; i < ancestors.size(); ++i) {
+    if (const PackageTable* package = FindPackage(ancestors[i])) {
+      const PackageTable* same = other.FindPackage(ancestors[i]);
       if (same == nullptr || same->prefix != package->prefix) return false;
     }
-    const auto rules = rules_of(*this, way[i]);
-    if (rules != rules_of(other, way[i])) return false;
+    const auto rules = rules_of(*this, ancestors[i]);
+    if (rules != rules_of(other, ancestors[i])) return false;
     for (const auto& [column, parent, only] : rules) {
-      if (std::ranges::count(way, parent) == 0) way.push_back(parent);
+      if (std::ranges::count(ancestors, parent) == 0) ancestors.push_back(parent);
     }
   }
   return true;

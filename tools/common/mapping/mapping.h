@@ -112,7 +112,7 @@ class Mapping {
   // Whether this table is a member, and both mappings lead from it to a package in the same way.
   bool LeadsAlike(const Mapping& other, const TableName& root) const;
   // The order in which tables are processed, so that a row comes after the rows that it refers to.
-  // Work units have rank 0, packages 1, and members 2, 3, … by their longest way to a package.
+  // Work units have rank 0, packages 1, and members 2, 3, … by their longest path to a package.
   // kUnmapped: the table is not in the mapping. For a partition, pass TableShape::root.
   static constexpr size_t kUnmapped = SIZE_MAX;
   size_t Rank(const TableName& root) const;
@@ -235,7 +235,7 @@ class PackageIndex {
 
   const Mapping* mapping_;
   std::map<TableName, std::set<TableName>> partitions_;  // root table -> its partitions
-  DigestNumbers packages_;  // item -> the place of its package in names_
+  DigestNumbers packages_;  // item -> the index of its package in names_
   std::vector<std::string> names_ = {kNoPackage};
   std::unordered_map<std::string, uint32_t> numbers_ = {{kNoPackage, 0}};
   std::unordered_map<std::string, std::string> units_;  // item -> the work unit's name

@@ -82,14 +82,14 @@ Result<std::vector<NoteKey>> ReadTypedKeys(std::string_view bytes) {
     if (typed.empty() || typed.starts_with('#')) continue;
     Result<NoteKey> key = ParseTypedKey(typed);
     const Status first = key.status();
-    const Msg place = Msg("line {}", {number});
+    const Msg location = Msg("line {}", {number});
     // A mail program may have wrapped the key, so join the following lines until it parses.
     for (size_t lines = 1; !key.ok() && lines < kLinesOfKeyMax; ++lines, ++number) {
       typed += KeyCharacters(CutMailedLine(&rest));
       key = ParseTypedKey(typed);
     }
     if (!key.ok()) {
-      return first.Prepend(place).WithHint(
+      return first.Prepend(location).WithHint(
           Msg("compare it with the letter: l, I and 1 look alike, and so do O and 0. Begin other "
               "text with #"));
     }

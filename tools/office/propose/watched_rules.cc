@@ -157,10 +157,11 @@ Status AddWatchedRules(const Fields& fields, const FileIndex& index,
     WatchedRuleFinder finder(index, mapping, name, rules);
     RETURN_IF_ERROR(fields.survey()->Scan(
         name, columns, [&finder](const capture::Row& row) { finder.Take(row); }));
-    const auto places_it = [text = name.Display()](const ProposedRule& rule) {
+    const auto is_its_member_rule = [text = name.Display()](const ProposedRule& rule) {
       return rule.table == text && rule.kind == "member";
     };
-    if (rules->size() > before && members.contains(name) && std::ranges::none_of(*rules, places_it))
+    if (rules->size() > before && members.contains(name) &&
+        std::ranges::none_of(*rules, is_its_member_rule))
       rules->push_back(members.at(name));
   }
   return {};

@@ -50,7 +50,7 @@ bool KnowsOnlySerials(const v1::RevocationsAtPeer& peer) {
   return version.starts_with("0.") && version.size() > 3 && version[3] == '.' && version[2] < '8';
 }
 
-// `at` is the place of the revocation in the node's list, or else the size of that list.
+// `at` is the position of the revocation in the node's list, or else the size of that list.
 Obstacle ObstacleAt(const v1::RevocationStatus* node, const v1::RevocationsAtPeer& peer,
                     size_t at) {
   if (node == nullptr) {
@@ -141,11 +141,11 @@ Msg Unconfirmed::Advice() const {
 std::vector<Unconfirmed> FindUnconfirmed(const Revocations& file, const std::string& institution,
                                          const std::vector<std::string>& members,
                                          const v1::RevocationStatus* node) {
-  std::map<Revocation, size_t> places;
+  std::map<Revocation, size_t> positions;
   std::map<std::string, v1::RevocationsAtPeer> peers;
   size_t sent = 0;
   if (node != nullptr) {
-    for (const v1::Revocation& one : node->revocations()) places[FromProto(one)] = sent++;
+    for (const v1::Revocation& one : node->revocations()) positions[FromProto(one)] = sent++;
     for (const v1::RevocationsAtPeer& peer : node->peers()) peers[peer.name()] = peer;
   }
   const std::vector<Revocation> own = RevocationsToSend(file, institution);
@@ -154,7 +154,8 @@ std::vector<Unconfirmed> FindUnconfirmed(const Revocations& file, const std::str
     const v1::RevocationsAtPeer& peer = peers[member];
     std::map<std::string, std::pair<Obstacle, std::vector<Revocation>>> by_reason;
     for (const Revocation& one : own) {
-      const Obstacle obstacle = ObstacleAt(node, peer, places.contains(one) ? places[one] : sent);
+      const Obstacle obstacle =
+          ObstacleAt(node, peer, positions.contains(one) ? positions[one] : sent);
       if (*obstacle.reason == '\0') continue;
       by_reason.try_emplace(obstacle.reason, obstacle, std::vector<Revocation>())
           .first->second.second.push_back(one);

@@ -146,7 +146,7 @@ class Examination {
                              place.is_writer, now.last};
     const std::string name = is_database ? postgres::KeywordsOf(place.name)["dbname"] : place.name;
     LateFind find{0, place.source, places_.site, OnThisHost(name)};
-    const Status compared = is_database ? TryEachWayIn(&signs, &find)
+    const Status compared = is_database ? TryEachLogin(&signs, &find)
                                         : CompareFiles(FindDivergence(instances_, signs), &find);
     const Divergence divergence = FindDivergence(instances_, signs);
     for (const auto& [stopped_at, takeover] : takeover_history_.takeovers) {
@@ -190,7 +190,7 @@ class Examination {
     return newest;
   }
 
-  Status TryEachWayIn(DivergenceEvidence* signs, LateFind* find) {
+  Status TryEachLogin(DivergenceEvidence* signs, LateFind* find) {
     Status compared;
     for (const common::ConnectInside& connect : places_.connects) {
       find->packages.clear();

@@ -29,7 +29,7 @@ struct OldPlaces {
   std::string site = {};     // of this server; empty: not known
   bool is_replaced = false;  // so the finds must reach the log
   OldPlace database = {}, folder = {};
-  // The ways in, in the order in which they are tried. A log may have built this database, so no
+  // The logins, in the order in which they are tried. A log may have built this database, so no
   // role is a superuser.
   std::vector<common::ConnectInside> connects = {};
   std::set<std::string> staying = {};  // these files stay with SPSE

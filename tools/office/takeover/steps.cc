@@ -265,11 +265,11 @@ Status TakeoverSteps::BeginFiles() {
 Status TakeoverSteps::FillFiles() {
   const restore::FilesCopy& files = preflight_->plan.files;
   if (!fill_) RETURN_IF_ERROR(BeginFiles());
-  ASSIGN_OR_RETURN(const std::vector<files::DocumentTrouble> troubles,
+  ASSIGN_OR_RETURN(const std::vector<files::DocumentTrouble> failures,
                    fill_->Finish(handle_.audience()));
   ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(journal_->dir));
   RETURN_IF_ERROR(trust_->SaveRestored(tree));
-  return Accept(restore::UnplannedFiles(troubles, files));
+  return Accept(restore::UnplannedFiles(failures, files));
 }
 
 // ---- The comparison -----------------------------------------------------------------------------
@@ -420,17 +420,17 @@ Status TakeoverSteps::WriteAgent() {
 Status TakeoverSteps::MoveSources() {
   RETURN_IF_ERROR(WriteRepairs(journal_->repairs, setting_.options.config_dir));
   const restore::RestorePlan& plan = preflight_->plan;
-  const std::string mark = common::MarkOfResult(
+  const std::string token = common::MarkOfResult(
       journal_->index,
       common::Dump(common::Json{journal_->log, journal_->stopped_index, journal_->writers}));
   std::vector<std::string> sources;
   if (plan.database) {
     RETURN_IF_ERROR(
-        common::MarkRestoredDatabase(preflight_->server->admin(), journal_->database, mark));
+        common::MarkRestoredDatabase(preflight_->server->admin(), journal_->database, token));
     sources.push_back(plan.database->source());
   }
   if (!journal_->dir.empty()) {
-    RETURN_IF_ERROR(common::MarkRestoredFolder(journal_->dir, mark));
+    RETURN_IF_ERROR(common::MarkRestoredFolder(journal_->dir, token));
     sources.push_back(plan.files.sources.front());
   }
   RETURN_IF_ERROR(EndIncidents());
@@ -453,7 +453,7 @@ Status TakeoverSteps::MoveSources() {
         });
     RETURN_IF_ERROR(common::MoveSource(
         handle_, source,
-        WriterOrder{.host = client::HostName(), .initial_sync_lost = lacks, .mark = mark}, note));
+        WriterOrder{.host = client::HostName(), .initial_sync_lost = lacks, .mark = token}, note));
   }
   return {};
 }

@@ -50,8 +50,8 @@ Result<OldPlaces> TakeoverSteps::OldDatabase() {
   if (is_result) return places;
   ASSIGN_OR_RETURN(const common::TargetInspection inspection,
                    server.Inspect(log_.get(), journal_->database));
-  // An old dump may lack every sign of the office. But SPSE has used what stands at the agent's
-  // place.
+  // An old dump may lack every sign of the office. But SPSE has used the database that the agent
+  // reads.
   const bool may_be_ours = inspection.target_office == common::TargetOffice::kThisOffice ||
                            (inspection.target_office == common::TargetOffice::kUnknown &&
                             preflight_->facts.database->state_report.has_agent);
@@ -63,7 +63,7 @@ Result<OldPlaces> TakeoverSteps::OldDatabase() {
   places.database = {preflight_->plan.database->source(), dsn,
                      preflight_->facts.database->state_report.is_writer,
                      is_used ? "" : journal_->aside};
-  // The agent's role may read all tables, but may have no way in any more.
+  // The agent's role may read all tables, but may be unable to log in.
   places.connects = {[dsn] { return postgres::OpenForOperator(dsn); },
                      [this]() -> Result<std::unique_ptr<postgres::Connection>> {
                        ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
@@ -189,11 +189,11 @@ Status TakeoverSteps::RecheckFiles(TakeoverOutcome* outcome) {
   if (gone.found.documents.empty()) return AcceptWork(outcome);
   client::Fetcher fetcher(handle_.log(), restore::NodesOf(handle_, files.found));
   ASSIGN_OR_RETURN(
-      const std::vector<files::DocumentTrouble> troubles,
+      const std::vector<files::DocumentTrouble> failures,
       FillDirectory(&fetcher, gone, arrangement, dir, /*sync=*/true, handle_.audience()));
-  if (const size_t back = gone.found.documents.size() - troubles.size(); back > 0)
+  if (const size_t back = gone.found.documents.size() - failures.size(); back > 0)
     Remark(Msg("{} restored {file was|files were} gone, and came back again.", {CountMsg(back)}));
-  restore::Losses lost = restore::UnplannedFiles(troubles, files);
+  restore::Losses lost = restore::UnplannedFiles(failures, files);
   std::erase_if(
       lost, [this](const restore::Loss& one) { return restore::IsCovered(one, journal_->losses); });
   RETURN_IF_ERROR(Accept(lost));

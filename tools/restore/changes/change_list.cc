@@ -180,7 +180,7 @@ class HarmCounter {
     RowState before = {}, after = {};
   };
   struct RowWrites {
-    size_t first = 0, last = 0;  // places in `writes_`
+    size_t first = 0, last = 0;  // indexes into `writes_`
   };
 
   Result<RowState> StateOf(const Version& row) {

@@ -34,7 +34,7 @@ struct UndoObstacle {
   Kind kind = Kind::kKeyTaken;
   std::string what = {};  // the path, or the parent's table
 };
-using UndoObstacles = std::map<size_t, UndoObstacle>;  // by the place of the row in the plan
+using UndoObstacles = std::map<size_t, UndoObstacle>;  // by the index of the row in the plan
 
 class ReferenceChecker {
  public:

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // undo_files.h — the files of the deleted rows that an undo brings back, or that are back already.
 //
-// Each file comes back as it was before the change, and only to a free path. Trouble with the
-// folder or with a content never stops the rows: the file is then named as missing. Without the
+// Each file comes back as it was before the change, and only to a free path. An error of the
+// folder or of a content never stops the rows: the file is then named as missing. Without the
 // folder, the log says what is at each path.
 //
 // Thread-safety: none.
@@ -57,7 +57,7 @@ struct RowWithFiles {
   std::vector<std::string> documents = {};
   std::optional<NameId> own_number = {};
   bool is_package = false;             // it has the files that rules give to its package by path
-  std::optional<size_t> planned = {};  // its place in the plan; unset: it is back already
+  std::optional<size_t> planned = {};  // its index in the plan; unset: it is back already
   // UndoFiles::Find fills these.
   std::vector<const FileOfRow*> files = {};
   std::string foreign_path = {};  // a path at which it would lead to another's file

@@ -21,10 +21,10 @@ const TableName& HeadOfFamily(const TableShape& table) {
 }
 
 // Whether the stream has brought each change of the table's rows since its copy, under one name.
-bool ContinuesCopy(const TableShape& copy, const TableShape& mark) {
-  return !mark.gap && !mark.identity.missed && IsOneTable(copy, mark) && mark.name == copy.name &&
-         mark.key == copy.key &&
-         (mark.identity.width == 0 || mark.identity.published == copy.identity.published);
+bool ContinuesCopy(const TableShape& copy, const TableShape& later) {
+  return !later.gap && !later.identity.missed && IsOneTable(copy, later) &&
+         later.name == copy.name && later.key == copy.key &&
+         (later.identity.width == 0 || later.identity.published == copy.identity.published);
 }
 
 // A transaction that the agent could not record has left only the mark of its table.

@@ -468,27 +468,27 @@ Status RestoreEach(client::Fetcher* fetcher, const std::vector<files::PlacedDocu
   Restorer restorer(fetcher, documents, tree, rules);
   const RestoreLimits limits = LimitsOfRestore(documents.size(), tree, restorer.shares_syncs());
   std::span<const files::PlacedDocument> left(documents);
-  std::queue<std::future<std::vector<RestoredFile>>> under_way;
+  std::queue<std::future<std::vector<RestoredFile>>> in_flight;
   Workers threads("kembar-files", std::min(kRunsAtOnce, documents.size()));
-  while (!left.empty() || !under_way.empty()) {
+  while (!left.empty() || !in_flight.empty()) {
     std::vector<RestoredFile> files;
     uint64_t waiting = 0, bytes = 0;
     const client::Deadline due = client::Deadline::After(kWaitForSync);
     do {
-      while (!left.empty() && under_way.size() < kRunsAtOnce) {
+      while (!left.empty() && in_flight.size() < kRunsAtOnce) {
         const auto task = std::make_shared<std::packaged_task<std::vector<RestoredFile>()>>(
             [&restorer, run = TakeRun(&left, limits)] { return restorer.Restore(run); });
-        under_way.push(task->get_future());
+        in_flight.push(task->get_future());
         threads.Run([task] { (*task)(); });
       }
-      if (under_way.empty()) break;
-      if (under_way.front().wait_until(due.when()) != std::future_status::ready) break;
-      for (RestoredFile& file : under_way.front().get()) {
+      if (in_flight.empty()) break;
+      if (in_flight.front().wait_until(due.when()) != std::future_status::ready) break;
+      for (RestoredFile& file : in_flight.front().get()) {
         if (file.waiting) ++waiting;
         if (file.waiting) bytes += file.placed->document.size;
         files.push_back(std::move(file));
       }
-      under_way.pop();
+      in_flight.pop();
     } while (waiting > 0 && waiting < limits.files_of_sync && bytes < limits.bytes_of_sync &&
              !files.back().EndsRestore());
     RETURN_IF_ERROR(restorer.NameWaiting(files));
@@ -527,8 +527,8 @@ Result<RestoreReport> RestoreDocuments(client::Fetcher* fetcher,
       if (placed.document.path == kCanaryFile) other_canary = &placed;
       if (written.status().code() == Code::kExists) ++report.skipped;
     } else if (!written.ok()) {
-      auto& troubles = written.status().code() == Code::kNotFound ? report.missing : report.refused;
-      troubles.push_back({placed.package, placed.document.path, written.status().what()});
+      auto& failures = written.status().code() == Code::kNotFound ? report.missing : report.refused;
+      failures.push_back({placed.package, placed.document.path, written.status().what()});
     } else if (*written) {
       ++report.files;
       report.written.push_back(&placed);

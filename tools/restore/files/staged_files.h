@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // staged_files.h — puts documents into a directory in use: all of them, or none.
 //
-// The documents are first fetched beside their places, under names that the agent ignores. Place
+// The documents are first fetched beside their targets, under names that the agent ignores. Place
 // gives them their names. Unless Keep is called, the destructor leaves the directory as it was.
 // After a kill, the next restore into the same folders removes what was fetched.
 //
@@ -17,7 +17,7 @@
 
 namespace kembar::restore {
 
-// What is at the place of a document now.
+// What is at the path of a document now.
 enum class PathOccupant : uint8_t {
   kNothing,
   kSame,       // a file with this content

@@ -17,9 +17,9 @@ namespace {
 using capture::TableRecord;
 using capture::TableShape;
 
-// Cuts the way after its last stage that `fits`. False: there is none.
+// Cuts the evolution after its last stage that `fits`. False: there is none.
 template <class Fits>
-bool CutWayAfter(TableEvolution* evolution, const Fits& fits) {
+bool TruncateAfter(TableEvolution* evolution, const Fits& fits) {
   const auto last = std::find_if(evolution->rbegin(), evolution->rend(),
                                  [&](const TableStage& one) { return fits(one.shape); });
   if (last == evolution->rend()) return false;
@@ -28,12 +28,12 @@ bool CutWayAfter(TableEvolution* evolution, const Fits& fits) {
 }
 
 // Another database may have been made from any earlier stage. So equal columns count first.
-bool CutWayByName(TableEvolution* evolution, const TableShapes& tables) {
+bool TruncateByName(TableEvolution* evolution, const TableShapes& tables) {
   const auto is_named = [&](const TableShape& one) { return tables.contains(one.name); };
   const auto is_alike = [&](const TableShape& one) {
     return is_named(one) && tables.at(one.name).columns == one.columns;
   };
-  return CutWayAfter(evolution, is_alike) || CutWayAfter(evolution, is_named);
+  return TruncateAfter(evolution, is_alike) || TruncateAfter(evolution, is_named);
 }
 
 // Whether a row may have another item in the second shape.
@@ -207,7 +207,7 @@ bool Lineage::AddSuccessor(TableEvolution* evolution) const {
   }
   const bool stays =
       next.contains(last.shape.name) && next.at(last.shape.name).identity.database == database;
-  if (!stays && !CutWayByName(evolution, next)) return false;
+  if (!stays && !TruncateByName(evolution, next)) return false;
   const TableName name = evolution->back().shape.name;
   evolution->push_back({next.at(name), indexes.at(name)});
   return true;
@@ -224,7 +224,7 @@ TableEvolution Lineage::Follow(const TableStage& first, const TableShapes& prese
       if (!IsOneTable(there, evolution.back().shape)) continue;
       if (evolution.back().kind == TableStage::Kind::kRestored) evolution.pop_back();
       // The server may have been set back to an old copy of its disk.
-      CutWayAfter(&evolution, [&](const TableShape& one) {
+      TruncateAfter(&evolution, [&](const TableShape& one) {
         return one.HasFormOf(there) && one.identity == there.identity;
       });
       evolution.push_back({there, 0, TableStage::Kind::kPresent});
@@ -238,7 +238,7 @@ TableEvolution Lineage::Follow(const TableStage& first, const TableShapes& prese
     // A former name does not count if the log knows it as that of another table.
     if (name == evolution.back().shape.name || !IsWhole(name)) named[name] = present.at(name);
   }
-  if (!CutWayByName(&evolution, named)) return {};
+  if (!TruncateByName(&evolution, named)) return {};
   evolution.push_back({named.at(evolution.back().shape.name), 0, TableStage::Kind::kPresent});
   return evolution;
 }

@@ -63,29 +63,29 @@ Result<capture::Value> ValueUnlessRefused(postgres::Connection* connection, cons
 }
 
 // The columns of the last stage that were the key of the first. Empty: one of them is gone.
-std::vector<std::string> FormerKeyOnWay(const TableEvolution& way) {
-  const TableShape& last = way.back().shape;
+std::vector<std::string> FormerKeyAlong(const TableEvolution& path) {
+  const TableShape& last = path.back().shape;
   std::vector<std::string> key;
-  for (const std::string& old : way.front().shape.key) {
+  for (const std::string& old : path.front().shape.key) {
     for (const std::string& column : sql::PayloadColumns(last)) {
-      if (FormerColumns(way, {column}) == std::vector{old}) key.push_back(column);
+      if (FormerColumns(path, {column}) == std::vector{old}) key.push_back(column);
     }
   }
-  if (key.size() != way.front().shape.key.size()) key.clear();
+  if (key.size() != path.front().shape.key.size()) key.clear();
   return key;
 }
 
 // The columns of the last stage by which a row of the first is found. Today's key comes first,
 // unless only the former one is free of the columns that may be `converted`.
-std::vector<std::string> KeyOnWay(const TableEvolution& way,
+std::vector<std::string> KeyAlong(const TableEvolution& path,
                                   const std::set<std::string>& converted = {}) {
   const auto is_steady = [&converted](const std::vector<std::string>& key) {
     return !key.empty() &&
            std::ranges::none_of(key, [&](const auto& one) { return converted.contains(one); });
   };
-  const std::vector<std::string>& key = way.back().shape.key;
-  const std::vector<std::string> former = FormerKeyOnWay(way);
-  const bool fits = !key.empty() && FormerColumns(way, key);
+  const std::vector<std::string>& key = path.back().shape.key;
+  const std::vector<std::string> former = FormerKeyAlong(path);
+  const bool fits = !key.empty() && FormerColumns(path, key);
   return fits && (is_steady(key) || !is_steady(former)) ? key : former;
 }
 
@@ -93,7 +93,7 @@ Status EnoughExamples() { return {Code::kCancelled, Msg("it is found")}; }
 
 }  // namespace
 
-std::string OldRowFitter::Way::FirstNameOf(const std::string& column) const {
+std::string OldRowFitter::MigrationPath::FirstNameOf(const std::string& column) const {
   std::optional<std::string> name = column;
   for (size_t left = steps.size(); left > 0 && name; --left)
     name = steps[left - 1].fit.SourceOf(*name);
@@ -102,44 +102,45 @@ std::string OldRowFitter::Way::FirstNameOf(const std::string& column) const {
 
 // The migration steps from `first` to today's table. All rows of one stage share them, so they are
 // cached.
-OldRowFitter::Way* OldRowFitter::WayOf(const TableStage& first) {
+OldRowFitter::MigrationPath* OldRowFitter::PathFrom(const TableStage& first) {
   const TableName& name = first.shape.name;
   const auto [found, is_new] =
-      ways_.try_emplace({name, first.index, sql::PayloadColumns(first.shape)});
-  Way& way = found->second;
-  if (!is_new) return &way;
-  way.first = first;
+      paths_.try_emplace({name, first.index, sql::PayloadColumns(first.shape)});
+  MigrationPath& path = found->second;
+  if (!is_new) return &path;
+  path.first = first;
   TableEvolution stages = lineage_.Follow(first, present_);
   if (stages.empty() && named_.contains(name) && present_.contains(name))
     stages = {first, {present_.at(name), 0, TableStage::Kind::kPresent}};
-  if (stages.empty()) return &way;
+  if (stages.empty()) return &path;
   const TableName last = stages.back().shape.name;
   if (last != name && named_.contains(name) && !named_.contains(last) && present_.contains(name) &&
       present_.at(name).columns == stages.back().shape.columns)
     stages.push_back({present_.at(name), 0, TableStage::Kind::kPresent});
-  way.table = stages.back().shape;
-  way.table->key = KeyOnWay(stages);
+  path.table = stages.back().shape;
+  path.table->key = KeyAlong(stages);
   for (size_t i = 1; i < stages.size(); ++i) {
     const capture::RowFit fit(ForOldRows(stages[i - 1].shape), ForOldRows(stages[i].shape));
-    way.by_name = way.by_name || fit.by_name();
-    if (!fit.ChangesNothing()) way.steps.push_back({stages[i - 1], stages[i], fit});
+    path.by_name = path.by_name || fit.by_name();
+    if (!fit.ChangesNothing()) path.steps.push_back({stages[i - 1], stages[i], fit});
   }
-  return &way;
+  return &path;
 }
 
 Result<OldRow> OldRowFitter::Fit(const history::Version& version, uint64_t until) {
   ASSIGN_OR_RETURN(const capture::Row logged, capture::DecodeRow(version.payload));
   const TableName name = ParseItem(version.item).table;
-  Way* const way = WayOf(lineage_.StageOf(name, logged.columns, version.index, until));
-  if (!way->table) return OldRow{.misfits = {{Misfit::Kind::kNoTable, name.Display()}}};
+  MigrationPath* const path =
+      PathFrom(lineage_.StageOf(name, logged.columns, version.index, until));
+  if (!path->table) return OldRow{.misfits = {{Misfit::Kind::kNoTable, name.Display()}}};
   Carried carried{logged};
-  for (Step& step : way->steps) {
+  for (Step& step : path->steps) {
     ASSIGN_OR_RETURN(carried, Carry(&step, carried));
   }
-  RETURN_IF_ERROR(TakeGiven(*way, logged, &carried));
-  const TableShape& table = *way->table;
-  OldRow old{.table = &table, .stage = way->first.index};
-  if (way->by_name) old.misfits.insert({Misfit::Kind::kByName, table.name.Display()});
+  RETURN_IF_ERROR(TakeGiven(*path, logged, &carried));
+  const TableShape& table = *path->table;
+  OldRow old{.table = &table, .stage = path->first.index};
+  if (path->by_name) old.misfits.insert({Misfit::Kind::kByName, table.name.Display()});
   for (const std::string& column : carried.lost)
     old.misfits.insert({Misfit::Kind::kNoColumn, name.Display() + "." + column});
   for (size_t i = 0; i < carried.row.columns.size(); ++i) {
@@ -155,7 +156,7 @@ Result<OldRow> OldRowFitter::Fit(const history::Version& version, uint64_t until
       old.misfits.insert({Misfit::Kind::kCast, table.name.Display() + "." + column});
     if (unknown) {
       old.unknown.insert(column);
-      if (const std::string first = way->FirstNameOf(column); logged.Find(first) != nullptr)
+      if (const std::string first = path->FirstNameOf(column); logged.Find(first) != nullptr)
         old.former[column] = first;
     } else if (!carried.absent.contains(column) && (value || !IsRequiredColumn(table, column))) {
       AddColumnValue(carried.filled.contains(column) ? &old.fills : &old.row, column,
@@ -211,18 +212,19 @@ Result<OldRowFitter::Carried> OldRowFitter::Carry(Step* step, const Carried& row
 }
 
 // A given value never replaces one that the log knows.
-Status OldRowFitter::TakeGiven(const Way& way, const capture::Row& logged, Carried* row) {
+Status OldRowFitter::TakeGiven(const MigrationPath& path, const capture::Row& logged,
+                               Carried* row) {
   for (size_t i = 0; i < row->row.columns.size() && !given_.empty(); ++i) {
     const std::string& column = row->row.columns[i];
-    const auto given = given_.find(way.table->name.Display() + "." + column);
+    const auto given = given_.find(path.table->name.Display() + "." + column);
     capture::Value& value = row->row.values[i];
     const bool is_open = row->filled.contains(column) || row->unknown.contains(column) ||
                          row->cast.contains(column) ||
-                         (!value && IsRequiredColumn(*way.table, column));
+                         (!value && IsRequiredColumn(*path.table, column));
     if (given == given_.end() || !is_open) continue;
     std::string old;
     for (size_t at = 0; at < logged.columns.size(); ++at) {
-      const std::string type = TypeOfColumn(way.first.shape, logged.columns[at]);
+      const std::string type = TypeOfColumn(path.first.shape, logged.columns[at]);
       ASSIGN_OR_RETURN(const capture::Value category, CategoryOf(type));
       // An enum may have lost the old label.
       old += (at == 0 ? "$" : ", $") + std::to_string(at + 1) +
@@ -238,7 +240,7 @@ Status OldRowFitter::TakeGiven(const Way& way, const capture::Row& logged, Carri
     if (!text.ok())
       return text.status().Prepend(Msg::Plain("--set " + given->first)).WithHint(hint);
     value.reset();
-    const std::string type = TypeOfColumn(*way.table, column);
+    const std::string type = TypeOfColumn(*path.table, column);
     if (*text) {
       ASSIGN_OR_RETURN(const capture::Value category, CategoryOf(type));
       ASSIGN_OR_RETURN(value, Cast(**text, category == "N" ? "numeric" : "", type));
@@ -250,7 +252,7 @@ Status OldRowFitter::TakeGiven(const Way& way, const capture::Row& logged, Carri
       set->erase(column);
     // A row that exists has today's value already. As a fill, the given one does not disturb it.
     row->filled.insert(column);
-    if (overwrite_ || sql::Contains(way.table->key, column)) row->filled.erase(column);
+    if (overwrite_ || sql::Contains(path.table->key, column)) row->filled.erase(column);
   }
   return {};
 }
@@ -327,7 +329,7 @@ Result<std::set<std::string>> OldRowFitter::FindPlain(const Step& step) {
   std::set<std::string> plain, wrong, shown;
   ASSIGN_OR_RETURN(const std::vector<capture::Row> examples, ReadExamples(step, &plain, &wrong));
   const TableShape& to = step.to.shape;
-  std::vector<std::string> key = KeyOnWay({step.from, step.to}, plain);
+  std::vector<std::string> key = KeyAlong({step.from, step.to}, plain);
   if (key.empty() && !examples.empty()) key = examples.front().columns;
   std::map<std::vector<capture::Value>, const capture::Row*> sought;
   for (const capture::Row& example : examples) sought[ValuesInColumns(example, key)] = &example;

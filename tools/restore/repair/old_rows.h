@@ -76,7 +76,7 @@ class OldRowFitter {
     capture::RowFit fit;
     std::optional<std::set<std::string>> plain = {};  // the columns that were only cast
   };
-  struct Way {
+  struct MigrationPath {
     TableStage first;
     std::vector<Step> steps;  // those that change something
     std::optional<capture::TableShape> table;
@@ -102,9 +102,9 @@ class OldRowFitter {
     capture::Value value = {};
   };
 
-  Way* WayOf(const TableStage& first);
+  MigrationPath* PathFrom(const TableStage& first);
   Result<Carried> Carry(Step* step, const Carried& row);
-  Status TakeGiven(const Way& way, const capture::Row& logged, Carried* row);
+  Status TakeGiven(const MigrationPath& path, const capture::Row& logged, Carried* row);
   Result<std::set<std::string>> FindPlain(const Step& step);
   Result<std::vector<capture::Row>> ReadExamples(const Step& step, std::set<std::string>* doubted,
                                                  std::set<std::string>* wrong);
@@ -122,7 +122,7 @@ class OldRowFitter {
   const GivenValues& given_;
   const std::set<TableName>& named_;
   const bool overwrite_;  // the given values also count for rows that exist
-  std::map<std::tuple<TableName, uint64_t, std::vector<std::string>>, Way> ways_;
+  std::map<std::tuple<TableName, uint64_t, std::vector<std::string>>, MigrationPath> paths_;
   std::map<std::string, capture::Value> categories_;
   std::map<std::pair<TableName, std::string>, Usual> usual_;
 };

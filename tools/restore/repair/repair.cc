@@ -343,19 +343,19 @@ class Repairer {
     RETURN_IF_ERROR(sql::ForKeys(key.parent, key.parent_columns, keys, take_existing));
     for (const uint64_t index : {report_.boundary.index, rules_.earlier}) {
       if (index == 0 || wanted.empty()) continue;
-      if (!ways_.contains(index)) ways_[index] = lineage_.FollowAll(index, present_);
-      for (const TableEvolution& way : ways_.at(index)) {
-        if (is_parent(way.back().shape))
-          RETURN_IF_ERROR(AddLoggedParents(way, key.parent_columns, index, &wanted));
+      if (!evolutions_.contains(index)) evolutions_[index] = lineage_.FollowAll(index, present_);
+      for (const TableEvolution& evolution : evolutions_.at(index)) {
+        if (is_parent(evolution.back().shape))
+          RETURN_IF_ERROR(AddLoggedParents(evolution, key.parent_columns, index, &wanted));
       }
     }
     return {};
   }
 
   // Adds the rows that had one of the `wanted` values at `index`, and removes these values.
-  Status AddLoggedParents(const TableEvolution& way, const std::vector<std::string>& columns,
+  Status AddLoggedParents(const TableEvolution& evolution, const std::vector<std::string>& columns,
                           uint64_t index, std::set<sql::RowKey>* wanted) {
-    const auto former = FormerColumns(way, columns);
+    const auto former = FormerColumns(evolution, columns);
     if (!former || wanted->empty()) return {};
     const auto take = [&](const history::Version& version) -> Status {
       ASSIGN_OR_RETURN(const capture::Row parent, capture::DecodeRow(version.payload));
@@ -368,7 +368,7 @@ class Repairer {
       plan_.push_back(std::move(row));
       return {};
     };
-    for (const std::string& prefix : PrefixesOf(way.front().shape, *former, *wanted)) {
+    for (const std::string& prefix : PrefixesOf(evolution.front().shape, *former, *wanted)) {
       RETURN_IF_ERROR(log_->List(
           {.item_prefix = prefix, .as_of = history::AtIndex(index), .in_log_order = true}, take));
     }
@@ -402,12 +402,12 @@ class Repairer {
   const std::set<TableName> by_name_;
   OldRowFitter old_rows_{connection_,  log_,     lineage_,        present_,
                          rules_.given, by_name_, rules_.overwrite};
-  std::map<uint64_t, std::vector<TableEvolution>> ways_;  // from each index to today
+  std::map<uint64_t, std::vector<TableEvolution>> evolutions_;  // from each index to today
   std::vector<postgres::ForeignKey> keys_;
   TakenRows taken_;
   Plan plan_;
   Plan unkeyed_;  // they join the plan only so that CompleteRows asks for all values at once
-  std::map<std::string, size_t> in_the_way_;  // of planned rows: their places in report_.replaced
+  std::map<std::string, size_t> in_the_way_;  // of planned rows: their indexes in report_.replaced
   RepairReport report_;
 };
 

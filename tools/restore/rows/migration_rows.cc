@@ -208,13 +208,13 @@ Result<UnknownValues> FindUnknowns(history::LogReader* log,
                                  .item_prefix = capture::UncopiedItem(captured.boundary.source),
                                  .as_of = history::AtIndex(captured.boundary.index),
                                  .with_payload = true};
-  RETURN_IF_ERROR(log->List(query, [&](const history::Version& mark) -> Status {
-    if (mark.item != query.item_prefix) return {};
+  RETURN_IF_ERROR(log->List(query, [&](const history::Version& version) -> Status {
+    if (version.item != query.item_prefix) return {};
     ASSIGN_OR_RETURN(const auto tables,
-                     capture::DecodeUncopied(mark.payload).Prepend(mark.Which()));
+                     capture::DecodeUncopied(version.payload).Prepend(version.Which()));
     // The empty column name means that the table lacks whole rows.
     for (const TableName& table : tables) found.values[table].insert("");
-    if (!tables.empty()) first = std::min(first, mark.index);
+    if (!tables.empty()) first = std::min(first, version.index);
     return {};
   }));
   if (!found.values.empty()) found.since = first;
