@@ -198,8 +198,7 @@ void AddRehearsal(const common::LogView& view, const std::shared_ptr<client::Nod
   if (node == nullptr || std::ranges::none_of(view.sources, is_database)) return;
   const auto read = [node, log = view.log] {
     const client::Deadline deadline = client::Deadline::After(std::chrono::seconds(10));
-    const ReadRules rules{.left_ms = [deadline] { return deadline.remaining().count(); }};
-    const history::LogReader reader(node, log, rules);
+    const history::LogReader reader(node, log, history::ReadUntil(deadline));
     return InBoth(history::DescribeLastRehearsal(reader, /*site=*/"", /*as_of=*/{}).text);
   };
   seen->logs[view.log].rehearsal = std::async(std::launch::deferred, read);

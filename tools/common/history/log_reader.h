@@ -51,6 +51,11 @@ inline constexpr uint32_t kAllVersions = UINT32_MAX;
 
 v1::AsOf AtIndex(uint64_t index);
 
+// Rules by which each reading ends at `deadline`.
+inline ReadRules ReadUntil(const client::Deadline& deadline) {
+  return {.left_ms = [deadline] { return deadline.remaining().count(); }};
+}
+
 class LogReader : public LogHistory {
  public:
   // `stop` ends a listing at the next item. A listing may otherwise take hours.

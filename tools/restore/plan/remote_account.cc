@@ -63,8 +63,8 @@ RecoveryAccount AccountOfPlan(const client::LogHandle& handle, const PlanRequest
 AccountInTime AccountAtSite(const client::LogHandle& handle, int64_t safe_until_us,
                             const client::Deadline& deadline) {
   bool skipped = false;  // a damaged record may be about any file
-  const ReadRules rules{.left_ms = [deadline] { return deadline.remaining().count(); },
-                        .skipped = [&skipped](const SkippedRecords& /*which*/) { skipped = true; }};
+  ReadRules rules = history::ReadUntil(deadline);
+  rules.skipped = [&skipped](const SkippedRecords& /*which*/) { skipped = true; };
   const auto ask = [&]() -> Result<AccountInTime> {
     ASSIGN_OR_RETURN(const PlanRequest site, RequestAtSite(handle, {}));
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, rules));
