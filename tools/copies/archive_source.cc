@@ -38,6 +38,7 @@ class NodeArchiveSource final : public archive::ArchiveSource {
     }
     is_protected_ = status->state() == v1::LOG_STATE_PROTECTED;
     has_primary_ = status->state() != v1::LOG_STATE_NO_PRIMARY;
+    // Only the primary knows where the log ends. A mirror may merely be behind.
     const bool leads = is_primary_ && status->role() == v1::ROLE_PRIMARY;
     return Reach{status->commit_index(), leads ? status->last_index() : UINT64_MAX};
   }
@@ -88,6 +89,8 @@ class NodeArchiveSource final : public archive::ArchiveSource {
     return fetcher_.FetchAll(digests, take).Prepend(Msg("read the documents"));
   }
 
+  // Asks the node in batches. If it cannot tell, the rest is answered from one listing of all
+  // documents, which is cached for later calls up to the same record.
   Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) override {
     constexpr size_t kAskedAtOnce = 8'192;
     std::vector<uint64_t> uses;

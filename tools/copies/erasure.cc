@@ -92,6 +92,7 @@ Status AppendErasureRecord(const client::LogHandle& handle, const v1::ReleaseRec
   return handle.Put(kNoPackage, record.item(), record.payload()).status();
 }
 
+// The id derives from the order's digest, which is what a person signs. So the two must match.
 Result<v1::ListReleasesResponse> FetchErasureDetails(const client::LogHandle& handle,
                                                      const client::NodeView& site,
                                                      const std::string& id) {

@@ -78,6 +78,8 @@ Result<SourceCursor> LogClient::ReadCursor() {
   return standing;
 }
 
+// The position serves as a fencing token. The append is conditional on the position that was just
+// read, and repeats the last marker, so that the source's newest record is always a marker.
 Result<SourceCursor> LogClient::Fence(const std::vector<v1::Draft>& drafts,
                                       std::optional<capture::Continuity> discontinued,
                                       uint64_t seen) {

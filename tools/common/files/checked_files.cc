@@ -54,6 +54,8 @@ bool FileCheck::IsTrusted(int64_t now_s) const {
 
 bool FileCheck::IsDue(int64_t now_s) const { return !IsCheckWithin(time_s, now_s, kCheckDueS); }
 
+// The file is an append-only log of entries with a fixed size, and the last one for a key wins. A
+// torn last entry is ignored, and makes the next Save rewrite the file.
 CheckedFiles CheckedFiles::Load(const Tree& tree, From from) {
   constexpr size_t kBytesMax = size_t{256} << 20;
   CheckedFiles notes;
@@ -112,6 +114,7 @@ Status CheckedFiles::Save(const Tree& tree) {
   struct stat now {};
   const bool is_same = left && fd.ok() && fstat(fd.get(), &now) == 0 && now.st_nlink == 1 &&
                        now.st_ino == left->inode && std::cmp_equal(now.st_size, left->size);
+  // Append only to the very file that we have left. Compact it when half of it is outdated.
   if (is_same && left->size <= 2 * kCheckBytes * checks_.size()) {
     RETURN_IF_ERROR(WriteAt(fd.get(), kCheckedFile, left->size, unsaved_));
     if (fdatasync(fd.get()) != 0) return SystemError(Msg("sync {}", {kCheckedFile}));

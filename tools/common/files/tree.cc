@@ -218,6 +218,8 @@ Result<Tree> ConfiguredTree::Open() {
       .Because(Cause::kFolderGone);
 }
 
+// O_NOFOLLOW guards only the last part of a path. So each part is opened relative to the descriptor
+// of the one before, and a link that is swapped in meanwhile cannot lead outside (TOCTOU).
 Result<Fd> Tree::OpenParent(const std::string& path, bool create,
                             const std::optional<Owner>& owner) const {
   Fd at(openat(root(), ".", kDirectoryFlags));

@@ -93,7 +93,7 @@ class Tree {
     std::function<void(const std::string& path, int fd)> entered = {};
   };
 
-  // kNotFound, kIo: the root does not exist or is not a directory. kDenied: the way to it has a
+  // kNotFound, kIo: the root does not exist or is not a directory. kDenied: the path to it has a
   // symbolic link that may not be followed (root_path.h). `create`: a missing root is created.
   static Result<Tree> Open(const std::string& root, bool create = false);
   // The tree of a directory in this one. No symbolic link is followed.

@@ -21,6 +21,7 @@ Result<std::string> ReadSql(LogReader* log, const char* item, const CapturedData
       boundary.marker.lsn != 0 && std::ranges::any_of(captured.tables, is_converted);
   ListQuery query{
       .package = kNoPackage, .item_prefix = item, .in_log_order = true, .deleted = true};
+  // Steps back one version at a time, by listing as of the record before the last one found.
   Version newest{.index = boundary.index + 1};
   std::optional<std::string> inherited;
   while (newest.index > 1 && newest.source != boundary.source) {

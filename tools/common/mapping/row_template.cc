@@ -163,6 +163,7 @@ Result<RowTemplate> RowTemplate::Parse(std::string_view text) {
     if (std::ranges::count(part.fields, "") > 0) return refuse(Msg("has an empty name"));
     part.column = part.fields.front();
     part.fields.erase(part.fields.begin());
+    // Each valid format accepts a date or a number, so trying both validates it.
     if (!Formatted("2000-01-01", part.format, 0) && !Formatted("1", part.format, 0)) {
       return refuse(Msg("has the unknown format {}", {Quoted(part.format)}));
     }

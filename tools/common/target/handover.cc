@@ -69,7 +69,8 @@ Result<std::list<AwaitedAgent>> LivingAgents(const client::LogHandle& handle) {
   return agents;
 }
 
-// Takes the newest reply of an agent to the order `what`.
+// Takes the newest reply of an agent to the order `what`. A reply acknowledges an order by its
+// index. `give_up` is an idle timeout, which starts again whenever `left` reaches a new low.
 void TakeReply(const client::LogHandle& handle, WriterItem what, AwaitedAgent* agent) {
   const WriterReply& reply = agent->items.reply;
   const bool flush = what == WriterItem::kFlush;
@@ -138,6 +139,8 @@ Status WakeAgent(const client::LogHandle& handle, AwaitedAgent* agent) {
   return ResumeSource(handle, agent->result.source);
 }
 
+// Drains, and then stops. Every agent gets the order to stop, also a lost or silent one, so that it
+// records nothing when it comes back. Only those that have caught up are waited for.
 Result<std::vector<AwaitedSource>> StopAgents(const client::LogHandle& handle,
                                               std::list<AwaitedAgent> agents,
                                               const std::set<std::string>& lost) {

@@ -79,6 +79,10 @@ std::vector<SetAsideFolder> ShelvesOf(const RehearsalState& state, const FixedDi
   return {{ParentOf(dir), FileName(dir) + suffix}, {dir, kInnerShelf + suffix}};
 }
 
+// One fixed directory. A "shelf" is a folder that takes its entries by rename: one for those from
+// before the rehearsal, and one for those that it leaves. The rehearsal's marker file is the commit
+// point in both directions: it is created after the earlier entries are durably gone, and is
+// durably deleted before they return. So nothing is deleted while they are here.
 class LentDirectory {
  public:
   // kNotFound: it is gone, or another directory has its name.
@@ -259,6 +263,7 @@ bool DirectoriesOverlap(const std::string& one, const std::string& other) {
   return files::IsBelow(a, b) || files::IsBelow(b, a);
 }
 
+// Write-ahead: the state is saved before each change, so that it can be undone after a kill.
 Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save) {
   for (std::string path = state->dir; !path.empty() && !HasEntry(AT_FDCWD, path);
        path = ParentOf(path)) {
@@ -266,6 +271,7 @@ Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save) 
   }
   RETURN_IF_ERROR(save());
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(state->dir, /*create=*/true));
+  // A mount point cannot be renamed, and so it and all directories above it stay where they are.
   std::set<std::string> paths = {""};
   for (std::string path : tree.Scan("", {.skip = files::IsOwnFile}).mounts) {
     while (paths.insert(path).second) path = ParentOf(path);

@@ -39,6 +39,9 @@ Result<common::AgentFile> ReadOwnAgentFile() {
                     : Msg("type the command on SPSE's server"));
 }
 
+// Gathers the MoveFacts of each source: who its writer is, and how the named database or folder
+// differs from the log. JudgeMove decides from them. A source "returns" if a takeover has moved it
+// away from this server, and the move takes that back.
 class MovePlanner {
  public:
   MovePlanner(const NamedPlaces& named, MovePlan* plan)
@@ -152,6 +155,7 @@ class MovePlanner {
     facts.writer =
         takeover && !plan_.site.empty() ? WriterSite::kTakenOver : WriterSite::kOtherServer;
     if (!takeover) return {};
+    // This server can only have what the log had at the takeover. Later work counts as displaced.
     one->compared_at = takeover->as_of;
     ASSIGN_OR_RETURN(const std::vector<Incident> incidents, restore::AllIncidents(handle_));
     facts.went_back = MayFollowBreakIn(*takeover, incidents);

@@ -117,6 +117,8 @@ class MappingDoubter {
   std::vector<Msg> doubts_;
 };
 
+// Tests whether the rules work on the sample at all: values lead to rows, and paths to files.
+// MappingDoubter asks the further question of whether they may work only by chance.
 class MappingChecker {
  public:
   MappingChecker(Survey* survey, const mapping::Mapping& mapping)

@@ -18,6 +18,13 @@ namespace {
 constexpr size_t kFolderDepthMax = 6;
 constexpr char kOptionalLine[] = "optional = true\n";
 
+// Works in phases, each on the results of those before:
+// 1. Find the tables whose rows name files (`file_tables_`), and their "holders": the columns that
+//    refer to such a row by its number (`holders_`).
+// 2. "Place" the tables: decide which are packages, and how the others lead to one (`placed_`).
+// 3. Write the rules for tables, then for files, then for folders. `states_` tracks the files that
+//    a rule explains, so that rules for folders take only the rest.
+// "Kept" is what the given mapping has already. It counts as true, and is not proposed again.
 class Proposer {
  public:
   // `trusting`: it also proposes what only chance may support.
@@ -48,6 +55,8 @@ class Proposer {
     RETURN_IF_ERROR(FindFiles().status());
     example_ = example;
     const auto first = example != nullptr ? fields_.IndexOf(example->table) : std::nullopt;
+    // Dropping a holder frees its column to be a link, which may place further tables. Holders only
+    // get fewer, so this ends.
     do {
       placed_ = PlaceTables(fields_, links_, use_, KeptTables(), trusting_, first);
     } while (DropChildHolders());
@@ -182,8 +191,8 @@ class Proposer {
   }
 
   // A table with a path may be an ordinary member, such as that of the bids. A table that has no
-  // other way to a package is then its child, and does not hold a number of a file. If all its rows
-  // have a package, no guess about its numbers is needed either. Returns whether it changed
+  // other path to a package is then its child, and does not hold a number of a file. If all its
+  // rows have a package, no guess about its numbers is needed either. Returns whether it changed
   // anything.
   bool DropChildHolders() {
     bool any = false;

@@ -38,7 +38,7 @@ size_t AddValue(std::string_view value, ValueKind kind, IdSet* ids, int64_t* fir
   return held;
 }
 
-// Spearman's coefficient of the ids with their places in the list.
+// Spearman's coefficient of the ids with their positions in the list.
 double RankCorrelation(const std::vector<int64_t>& ids) {
   std::vector<int64_t> sorted = ids;
   std::ranges::sort(sorted);
@@ -57,7 +57,7 @@ double RankCorrelation(const std::vector<int64_t>& ids) {
 }
 
 // Returns the rows of the sample, the oldest first. An update moves a row, so a key that is a
-// number knows its age better than its place does.
+// number knows its age better than its position does.
 std::vector<size_t> RowsByAge(const SurveyedTable& table, const SurveyedColumn& column) {
   std::vector<size_t> rows(table.sampled());
   std::iota(rows.begin(), rows.end(), size_t{0});
@@ -157,6 +157,7 @@ void IdSet::Finish() {
 
 std::optional<size_t> IdSet::RankOf(int64_t id) const {
   if (ids.empty() || id < ids.front() || id > ids.back()) return std::nullopt;
+  // Ids from a sequence are mostly evenly spaced, so try the computed rank before a binary search.
   const auto without_gaps = static_cast<size_t>((id - ids.front()) / step);
   if (without_gaps < ids.size() && ids[without_gaps] == id) return without_gaps;
   const auto at = std::lower_bound(ids.begin(), ids.end(), id);
@@ -165,6 +166,8 @@ std::optional<size_t> IdSet::RankOf(int64_t id) const {
 
 double IdOverlap::share() const { return Ratio(matched, distinct); }
 
+// Infers a foreign key from values (an inclusion dependency). Inclusion alone proves little,
+// because small numbers are in every table. So the scores say how unlikely it is by chance.
 IdOverlap IdOverlapOf(const Field& field, const IdSet& targets) {
   const std::vector<int64_t>& ids = field.ids.ids;
   IdOverlap fit{.distinct = ids.size()};
@@ -201,6 +204,8 @@ IdOverlap IdOverlapOf(const Field& field, const IdSet& targets) {
   };
   const double density = window / steps(targets.ids[low], targets.ids[high]);
   const double share = fit.share();
+  // A log-likelihood ratio: a random number in this window would hit a target with the probability
+  // `density`, and these ids do with `share`.
   if (share > density) {
     fit.gaps = matched * std::log(share / density) +
                (missed > 0 ? missed * std::log((1 - share) / (1 - density)) : 0);

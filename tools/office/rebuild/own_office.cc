@@ -13,6 +13,8 @@
 namespace kembar::office {
 namespace {
 
+// Fills in the reports that `places` lacks, so a caller resets one to have it read again. The
+// preflight's verdict on whose data it is counts only for the target that the preflight has seen.
 Result<OfficePlaces> InspectOfficePlaces(const TakeoverSetting& setting, const Preflight& preflight,
                                          bool in_journal, OfficePlaces places) {
   const client::LogHandle& handle = setting.handle;

@@ -184,6 +184,9 @@ class LiveSurvey final : public propose::Survey {
 
   static std::string From(const TableName& table) { return " FROM " + postgres::QuoteTable(table); }
 
+  // Samples in two stages: about kSampleBytes of pages, and then kSampleRows of their rows, chosen
+  // by a hash. Both are repeatable, and the rows keep their physical order. The table's number of
+  // rows is extrapolated from these pages.
   Status ReadSample(SurveyedTable* table) {
     if (table->columns.empty()) return {};
     const std::string oids =

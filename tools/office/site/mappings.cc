@@ -111,6 +111,8 @@ Msg HowToReplaceMapping(const std::string& file) {
   return Msg("keep the titles, codes and work units of {} by hand", {file}) + "; " + steps;
 }
 
+// Three tests, each only if those before it have found nothing: whether the rules fit the data,
+// whether they may fit by chance, and whether they leave files out.
 std::vector<CheckResult> MappingChecks(const std::string& agent_file) {
   const Result<common::AgentFile> agent = common::ReadAgentFile(agent_file);
   if (!agent.ok() || agent->dsn.empty() || agent->mapping.empty()) return {};

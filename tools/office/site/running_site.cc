@@ -166,6 +166,8 @@ Msg AdviceToJoinAgain(const std::string& dir, const v1::StatusResponse& here) {
        "sudo systemctl stop kembard" + set_aside(node->data) + set_aside(dir)});
 }
 
+// Stages an edit in memory, on top of earlier ones. A file that does not exist is skipped. `before`
+// lets Write detect a concurrent change (optimistic locking), and roll back.
 Status SiteChanges::Edit(const std::string& file,
                          const std::function<Result<std::string>(std::string)>& edit) {
   std::error_code error;
@@ -371,6 +373,8 @@ Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::stri
     RETURN_IF_ERROR(CheckWouldTrust(other, candidacy, third));
     *welcome->add_others() = third;
   }
+  // `hub`: this site is the other's hub, and so its kembarctl does not ask that site. `hub_comes`:
+  // the other site is this one's hub, and so gets no right to administer the log.
   ASSIGN_OR_RETURN(const bool was_hub, IsHubOf(dir, here, other.name()));
   const bool hub = was_hub || settled.kind == v1::Welcome::KIND_OFFICE;
   ASSIGN_OR_RETURN(const bool known_as_hub, KnowsAsHub(site, other.name()));

@@ -60,6 +60,8 @@ Result<v1::StatusResponse> StatusOfAllLogs(const SiteAccess& site) {
   return ProbeMember(LocalAddressOf(site.node.listen));
 }
 
+// Changes `member` only if the certificate is trusted and has its name. Several calls run in
+// parallel, each for another member.
 void AskForCertificate(const SiteAccess& site, MemberSite* member) {
   std::string shown;
   const bool answered = ProbeMember(member->address, &shown).ok();
@@ -212,6 +214,8 @@ MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_intere
   return members;
 }
 
+// Distrusting a CA that is in use would shut a site out. So a member whose CA is unknown counts as
+// a possible user, and the command is offered only if there is none.
 std::vector<CaUse> UsesOfCas(const std::vector<TrustedCa>& cas,
                              const std::vector<MemberSite>& members) {
   std::vector<CaUse> uses;

@@ -414,9 +414,9 @@ Status TakeoverSteps::WriteAgent() {
   return {};
 }
 
-// The restored database and folder get a token, and then the log gets an
-// order that admits only an agent which shows it (fencing). The token depends only on the journal,
-// so a repeated run writes the same one.
+// The restored database and folder get a token, and then the log gets an order to move that names
+// it. So an agent on the old data cannot use that order (fencing). The token depends only on the
+// journal, so a repeated run writes the same one.
 Status TakeoverSteps::MoveSources() {
   RETURN_IF_ERROR(WriteRepairs(journal_->repairs, setting_.options.config_dir));
   const restore::RestorePlan& plan = preflight_->plan;

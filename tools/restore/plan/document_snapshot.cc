@@ -17,11 +17,14 @@ namespace kembar::restore {
 
 namespace {
 
+// Rows and files reach the log independently, so at one record a row may name a file that is not
+// there yet, or has another content. For each such file this chooses the version that fits the row,
+// which may lie before or after the recovery point. What it cannot settle goes into `referenced`.
 Status FollowRows(history::LogReader* history, client::Needs needs, const Transit& transit,
                   DocumentSnapshot* found) {
   ReferencedDocuments& referenced = found->referenced;
   referenced.packages = std::move(needs.packages);
-  std::map<std::string, size_t> misfits;  // their places in the list, by item
+  std::map<std::string, size_t> misfits;  // their indexes in the list, by item
   for (size_t at = 0; at < found->documents.size(); ++at) {
     const Document& document = found->documents[at].document;
     const auto need = needs.documents.find(DocumentItem(EncodePath(document.path)));
@@ -147,6 +150,8 @@ Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
   return found;
 }
 
+// Conservative cache invalidation: only a new canary is applied to the list. Any other record that
+// may concern a file gives false.
 bool RollSnapshotForward(const v1::Record& record, DocumentSnapshot* found) {
   if (!client::IsCountedItem(record)) return true;
   const std::string& item = record.item();

@@ -84,6 +84,8 @@ Incident FirstOfLastAccident(std::vector<Incident> all) {
   const auto ended = [](const Incident& incident) {
     return incident.end ? incident.end->index : UINT64_MAX;
   };
+  // Take the incident that ended last, and keep those that had not ended when it began. If it is
+  // still open, keep only open ones.
   const Incident last = std::ranges::max(all, {}, ended);
   std::erase_if(all, [&](const Incident& incident) {
     return ended(incident) < std::min(last.index, ended(last)) || (!last.end && incident.end);
@@ -241,6 +243,7 @@ Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string&
 
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,
                    const std::string& reason) {
+  // The agent has not written this incident (see AllIncidents), and an end needs one to refer to.
   if (incident.index == 0) {
     RETURN_IF_ERROR(
         handle.Put(kNoPackage, IncidentItem(incident), EncodeIncident(incident)).status());

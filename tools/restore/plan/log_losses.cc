@@ -92,6 +92,12 @@ Result<LossCost> WithUnrecorded(history::LogReader* history, const RestoreScope&
   return cost;
 }
 
+// The steps run in a fixed order, because later ones read what earlier ones have found.
+// FindInitialSyncs sets `captures_` and the unfinished sources. FindGaps sets the tables that
+// FindMigration must not report again. ProveRecoveryPoint sets `late_` for FindRepairs.
+//
+// Damage in the log must not prevent a restore. A step that meets it is given up, and the plan gets
+// the loss kNotKnown instead.
 class LossFinder {
  public:
   LossFinder(history::LogReader* history, const PlanRequest& request, RestorePlan* plan)
@@ -132,6 +138,7 @@ class LossFinder {
   uint64_t last() const { return std::max(request_.last, plan_->index); }
   bool IsEarlier() const { return request_.as_of.has_index(); }
 
+  // Whether the restore has data of this source. `request_.sources` maps each one to "is retired".
   bool Concerns(const std::string& source) const {
     if (scope_.rows && plan_->database && source == plan_->database->source()) return true;
     if (request_.sources.contains(source) && request_.sources.at(source)) return false;
@@ -264,6 +271,7 @@ class LossFinder {
     });
   }
 
+  // Gives the loss of this kind an alternative: a recovery point without it, and what that costs.
   Status OfferCompleteRecoveryPoint(LossKind kind, RequiredCompleteness need,
                                     const std::set<std::string>& gaps) {
     const auto loss = std::ranges::find(plan_->losses, kind, &Loss::kind);

@@ -87,6 +87,7 @@ RestoreTarget ParseRestoreTarget(const std::string& text, int64_t now_us) {
   const Result<v1::AsOf> point = ParseAsOf(text, now_us);
   if (!point.ok()) return {.kind = Kind::kInvalid, .text = text, .error = point.status()};
   if (point->has_index()) return {Kind::kIndex, text, *point};
+  // A time accepts a further zone only if it has none.
   const bool has_zone = !IsDate(text) && !ParseTime(StandardTime(text, now_us) + "Z").ok();
   return {Kind::kTime, text, *point, has_zone};
 }
