@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "replicator/base/json.h"
 #include "replicator/schema/items.h"
 #include "tools/common/files/audit_report.h"
 #include "tools/common/history/log_reader.h"
@@ -28,67 +27,48 @@ struct AuditOptions {
   double max_age_h = 49;  // the agent runs one a day (audit_every_s); allow one to be missed
 };
 
-// The results of audits, and the problems that they show.
-struct AuditFindings {
-  common::Json json = {{"tables", common::Json::array()},
-                       {"files", common::Json::object()},
-                       {"sources", common::Json::array()}};
-  std::vector<Status> troubles;
+struct AuditOutcome {
+  // What only an audit of a database by this command tells.
+  struct Database {
+    history::TransactionBoundary boundary;
+    std::string lsn;
+    std::vector<TableName> tables_not_in_log;
+  };
+  common::AuditFindings findings;
+  std::optional<Database> database = {};
 
-  void Add(const std::string& source, uint64_t index, int64_t time_us, const std::string& text,
-           double max_age_h) {
-    const double age_s = static_cast<double>(WallUs() - time_us) / 1e6;
-    json["sources"].push_back({{"source", source},
-                               {"index", index},
-                               {"time", JsonTime(time_us)},
-                               {"age_seconds", age_s}});
-    if (age_s > max_age_h * 3600) {
-      troubles.emplace_back(Code::kDiverged,
-                            Msg("the audit of {} is {} old",
-                                {source, DurationMsg(static_cast<int64_t>(age_s * 1000))}));
-    }
-    // The answer shows all keys as they were recorded, also those of a later release.
-    const common::Json payload = ParseJson<common::Json>(text, kOwnJson);
-    const auto tables = payload.find("tables");
-    if (tables != payload.end() && tables->is_array()) {
-      for (const common::Json& table : *tables) json["tables"].push_back(table);
-    }
-    const auto files = payload.find("files");
-    if (files != payload.end() && files->is_object()) common::MergeFiles(*files, &json["files"]);
-    for (Status& trouble : common::TroublesOf(source, DecodeAuditResult(source, text)))
-      troubles.push_back(std::move(trouble));
+  common::Json Json() const {
+    if (!database) return findings.ToJson();
+    common::Json json = WithBoundary(database->boundary, findings.ToJson());
+    json["lsn"] = database->lsn;
+    json["tables_not_in_log"] = common::ListOf(database->tables_not_in_log, &TableName::Display);
+    return json;
   }
-
-  // Reports a source that was never audited.
-  void AddNever(const std::string& source) {
-    json["sources"].push_back(
-        {{"source", source}, {"index", nullptr}, {"time", nullptr}, {"age_seconds", nullptr}});
-    troubles.emplace_back(Code::kDiverged, Msg("source {} was never audited", {source}),
-                          Msg("kembar-agent runs an audit every audit_every_s, counted from the "
-                              "last one; SIGUSR1 asks "
-                              "it for one now, and --dsn or --dir runs one here"));
+  std::string Text() const {
+    std::string text =
+        SayTable("TABLE {name} | ROWS {rows} | EQUAL {equal}", findings.Tables(),
+                 [](const auto& one) { return Columns(one.name, one.rows, one.equal); });
+    const auto files = findings.AllFiles();
+    if (files) {
+      text += SayTable("PACKAGE {package} | DOCUMENT {path} | WHAT {what}", files->unequal,
+                       [](const auto& one) { return Columns(one.package, one.path, one.what); });
+    }
+    if (database) text += NotInLogText(database->tables_not_in_log);
+    if (files) {
+      text += SayLine(
+          "files: {files.files}, {files.missing} missing, {files.extra} extra, "
+          "{files.differing} differing, {files.unsettled} unsettled; equal: {files.equal}",
+          files->compared, files->missing, files->extra, files->differing, files->unsettled,
+          files->equal);
+    }
+    for (const common::AuditFindings::Source& source : findings.sources()) {
+      text += SayLine("{source}: {age_seconds:ago}", source.name,
+                      common::OrNull(source.audited, source.age_s));
+    }
+    return text;
   }
+  Status Error() const { return findings.Verdict().Prepend(Msg("audit")); }
 };
-
-Answer ToAnswer(AuditFindings findings) {
-  Answer answer{
-      std::move(findings.json),
-      Stack({Rows("tables", "TABLE {name} | ROWS {rows} | EQUAL {equal}"),
-             Rows("files.troubles", "PACKAGE {package} | DOCUMENT {path} | WHAT {what}"),
-             NotInLog(),
-             If("files", Line("files: {files.files}, {files.missing} missing, {files.extra} extra, "
-                              "{files.differing} differing, {files.unsettled} unsettled; equal: "
-                              "{files.equal}")),
-             Each("sources", Line("{source}: {age_seconds:ago}"))})};
-  if (findings.troubles.empty()) return answer;
-  const Status& first = findings.troubles.front();
-  const size_t more = findings.troubles.size() - 1;
-  answer.trouble =
-      Status(first.code(), more == 0 ? first.what() : Msg("{}, and {} more", {first.what(), more}),
-             first.advice())
-          .Prepend(Msg("audit"));
-  return answer;
-}
 
 // Returns the sources that have documents in the log. Each of them needs an audit. It reads the
 // documents, because a log has no list of its sources and the canary may be off.
@@ -97,14 +77,14 @@ Result<std::set<std::string>> CapturedDirectories(Context* context) {
   history::LogReader reader(node, context->handle.log());
   ASSIGN_OR_RETURN(const auto list, files::ListDocuments(&reader, {}, {}));
   std::set<std::string> sources;
-  for (const files::PlacedDocument& placed : list) {
-    const std::string& source = placed.document.source;
+  for (const files::PlacedDocument& one : list) {
+    const std::string& source = one.document.source;
     if (source.starts_with(kDocumentsSources)) sources.insert(source);
   }
   return sources;
 }
 
-Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
+Result<AuditOutcome> ShowRecorded(Context* context, const AuditOptions& options) {
   const std::string& only = context->selected.source;
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const auto audits, history::ReadItems(log.get(), kAuditPrefix, {}));
@@ -117,17 +97,18 @@ Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
        common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log()).sources) {
     (source.retired() ? retired : unaudited).insert(source.source());
   }
-  AuditFindings findings;
+  common::AuditFindings findings(options.max_age_h);
   for (const history::Version& audit : audits) {
     const std::string source = ParseItem(audit.item).key;
     unaudited.erase(source);
     if (only.empty() ? retired.contains(source) : source != only) continue;
-    findings.Add(source, audit.index, audit.time_us, audit.payload, options.max_age_h);
+    findings.Add(source, audit.index, audit.time_us, WallUs(), audit.payload);
   }
   for (const std::string& source : unaudited) {
-    if (!retired.contains(source) && (only.empty() || source == only)) findings.AddNever(source);
+    if (!retired.contains(source) && (only.empty() || source == only))
+      findings.AddNeverAudited(source);
   }
-  if (!findings.json["sources"].empty()) return ToAnswer(std::move(findings));
+  if (!findings.sources().empty()) return AuditOutcome{std::move(findings)};
   return Status(Code::kNotFound, only.empty() ? Msg("audit: nothing is captured into the log")
                                               : Msg("audit: the log knows no source {}", {only}));
 }
@@ -161,7 +142,7 @@ void Judge(const restore::FileFinding& finding, files::AuditReport* report) {
     return;
   }
   std::string what = finding.what;
-  // An extra file in the directory is a missing file in the log, and the other way round.
+  // An extra file in the directory is a missing file in the log, and vice versa.
   if (finding.state == FileState::kExtra) what = files::kMissingInLog;
   if (finding.state == FileState::kMissing) what = files::kExtraInLog;
   report->troubles.push_back({finding.package, finding.path, std::move(what)});
@@ -169,7 +150,7 @@ void Judge(const restore::FileFinding& finding, files::AuditReport* report) {
 
 // Compares every file of the directory with the log. The result has the form that an agent records.
 // Its index is that of the newest record of a document.
-Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindings* findings) {
+Status AuditDirectory(Context* context, const AuditOptions& options, AuditOutcome* outcome) {
   ASSIGN_OR_RETURN(const auto exclude, mapping::Exclusion::Parse(options.exclude));
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const std::string source, ChosenDirectory(context));
@@ -177,19 +158,19 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
   history::LogReader reader(node, context->handle.log());
   ASSIGN_OR_RETURN(const auto listed, files::ListDocuments(&reader, {}, {.source = source}));
   uint64_t index = 0;
-  for (const auto& placed : listed) index = std::max(index, placed.index);
+  for (const auto& one : listed) index = std::max(index, one.index);
   ASSIGN_OR_RETURN(
       const auto files,
       restore::CompareDocuments(listed, options.dir, true, ShowProgress(Msg("audit documents"))));
   for (const restore::FileFinding& file : files) {
     if (!exclude.Covers(file.path)) Judge(file, &report);
   }
-  findings->Add(source, index, report.time_us, files::EncodeAudit(report, SIZE_MAX),
-                options.max_age_h);
+  outcome->findings.Add(source, index, report.time_us, WallUs(),
+                        files::EncodeAudit(report, SIZE_MAX));
   return {};
 }
 
-Status AuditDatabase(Context* context, const AuditOptions& options, AuditFindings* findings) {
+Status AuditDatabase(Context* context, const AuditOptions& options, AuditOutcome* outcome) {
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   const std::string& chosen = context->selected.source;
   const std::string source = chosen.starts_with(kDocumentsSources) ? "" : chosen;
@@ -199,31 +180,30 @@ Status AuditDatabase(Context* context, const AuditOptions& options, AuditFinding
                    restore::AuditSource(log.get(), options.dsn, source, context->handle.timeout(),
                                         ShowProgress(Msg("audit"))));
   const history::TransactionBoundary& boundary = audit.report.boundary;
-  findings->json = WithBoundary(boundary, findings->json);
-  findings->json["lsn"] = capture::FormatLsn(audit.lsn);
-  findings->json["tables_not_in_log"] =
-      common::ListOf(audit.report.tables_not_in_log, &TableName::Display);
+  outcome->database = {boundary, capture::FormatLsn(audit.lsn), audit.report.tables_not_in_log};
+  // The result has the form that an agent records, so that both are judged alike.
   common::Json tables =
       common::ListOf(audit.report.tables, [](const restore::TableFinding& table) -> common::Json {
         return {{"name", table.name.Display()}, {"rows", table.rows},
                 {"equal", table.Equal()},       {"missing", table.missing},
                 {"extra", table.extra},         {"differing", table.differing}};
       });
-  findings->Add(boundary.source, boundary.index, WallUs(),
-                common::Dump({{"tables", std::move(tables)}}), options.max_age_h);
+  const int64_t now_us = WallUs();
+  outcome->findings.Add(boundary.source, boundary.index, now_us, now_us,
+                        common::Dump({{"tables", std::move(tables)}}));
   return Status::Ok();
 }
 
-Result<Answer> RunAudit(Context* context, const AuditOptions& options) {
+Result<AuditOutcome> RunAudit(Context* context, const AuditOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) return ShowRecorded(context, options);
-  AuditFindings findings;
+  AuditOutcome outcome{common::AuditFindings(options.max_age_h)};
   if (!options.dsn.empty()) {
-    RETURN_IF_ERROR(AuditDatabase(context, options, &findings).Prepend(Msg("audit")));
+    RETURN_IF_ERROR(AuditDatabase(context, options, &outcome).Prepend(Msg("audit")));
   }
   if (!options.dir.empty()) {
-    RETURN_IF_ERROR(AuditDirectory(context, options, &findings).Prepend(Msg("audit")));
+    RETURN_IF_ERROR(AuditDirectory(context, options, &outcome).Prepend(Msg("audit")));
   }
-  return ToAnswer(std::move(findings));
+  return outcome;
 }
 
 }  // namespace

@@ -43,33 +43,37 @@ bool HasWalOnItsDisk(const client::NodeView& node, const MeasuredWal& wal) {
   return wal.ok() && wal->has_value() && node.status.has_disk() && node.name == (*wal)->site;
 }
 
+// A figure is unset if the site has not told it.
+struct SpaceAtSite {
+  std::string name;
+  std::optional<uint64_t> used = {}, wal = {}, other = {}, free = {}, percent_used = {};
+  std::optional<int64_t> days_left = {};
+};
+
 // An empty `log` stands for all logs of the node.
-common::Json SiteSpaceJson(const client::NodeView& node, const std::string& log,
-                           const MeasuredWal& wal) {
+SpaceAtSite SpaceOfNode(const client::NodeView& node, const std::string& log,
+                        const MeasuredWal& wal) {
   const v1::DiskStatus& disk = node.status.disk();
   const v1::LogStatus* const held = node.Log(log);
-  const bool has_wal = HasWalOnItsDisk(node, wal);
-  const uint64_t wal_bytes = has_wal ? (*wal)->files.bytes : 0;
-  uint64_t used = 0, explained = wal_bytes;
+  SpaceAtSite site{node.label()};
+  if (HasWalOnItsDisk(node, wal)) site.wal = (*wal)->files.bytes;
+  uint64_t used = 0, explained = site.wal.value_or(0);
   for (const v1::LogStatus& one : node.status.logs()) {
     if (log.empty() || one.log() == log) used += BytesOfLog(one);
     explained += BytesOfLog(one) - (disk.has_bucket() ? one.chunk_bytes() : 0);
   }
-  const bool reports_disk = node.status.has_disk();
-  return {{"name", node.label()},
-          {"used_bytes", common::OrNull(node.reachable, used)},
-          {"wal_bytes", common::OrNull(has_wal, wal_bytes)},
-          {"other_bytes", common::OrNull(reports_disk, disk.used_bytes() -
-                                                           std::min(disk.used_bytes(), explained))},
-          {"free_bytes", common::OrNull(reports_disk, disk.free_bytes())},
-          {"days_left", common::OrNull(common::DaysUntilFull(
-                            node.status, held != nullptr ? *held : v1::LogStatus()))},
-          {"disk_used_percent",
-           common::OrNull(reports_disk, PercentUsed(disk.used_bytes(), disk.free_bytes()))}};
+  if (node.reachable) site.used = used;
+  if (node.status.has_disk()) {
+    site.other = disk.used_bytes() - std::min(disk.used_bytes(), explained);
+    site.free = disk.free_bytes();
+    site.percent_used = PercentUsed(disk.used_bytes(), disk.free_bytes());
+  }
+  site.days_left = common::DaysUntilFull(node.status, held != nullptr ? *held : v1::LogStatus());
+  return site;
 }
 
 // What the table of the sites cannot say about the WAL.
-common::Json WalNotesJson(const client::Cluster& cluster, const MeasuredWal& wal) {
+std::vector<Msg> NotesAboutWal(const client::Cluster& cluster, const MeasuredWal& wal) {
   std::vector<Msg> notes;
   if (!wal.ok()) {
     notes.push_back(Msg("PostgreSQL's WAL could not be measured: {}.", {wal.status().what()}));
@@ -85,28 +89,89 @@ common::Json WalNotesJson(const client::Cluster& cluster, const MeasuredWal& wal
                         BytesMsg(use.disk.free_bytes)}));
     }
   }
-  return common::ListOf(notes, [](const Msg& note) -> common::Json { return {{"text", note}}; });
+  return notes;
 }
 
-Layout SpaceLayout() {
-  return Stack(
-      {Rows("sites",
-            "SITE {name} | KEMBAR {used_bytes:bytes} | WAL {wal_bytes:bytes} | OTHER "
-            "{other_bytes:bytes} | FREE {free_bytes:bytes} | DISK USED % {disk_used_percent} | "
-            "DAYS LEFT {days_left}"),
-       Each("wal_notes", Line("\n{text}")),
-       If("largest", Line("\nThe largest, with all their versions:")),
-       Rows("largest", "SIZE {bytes:bytes} | KIND {kind:word} | NAME {name}"),
-       If("growing", Line("\nWhat has grown fastest in the last week:")),
-       Rows("growing", "A DAY {bytes_per_day:bytes} | KIND {kind:word} | NAME {name}")});
+using SpaceEntry = v1::SpaceResponse::Entry;
+
+// A word that the node is known to send becomes a message, so that it is translated.
+common::Json SpaceWord(const std::string& text) {
+  constexpr MsgPattern kWords[] = {
+      MsgPattern("log"),           MsgPattern("table"),
+      MsgPattern("folder"),        MsgPattern("file"),
+      MsgPattern("other"),         MsgPattern("large objects"),
+      MsgPattern("other records"), MsgPattern("contents without a record")};
+  const auto known = std::ranges::find(kWords, text, &MsgPattern::english);
+  return known == std::end(kWords) ? common::Json(text) : common::Json(Msg(*known));
 }
+
+common::Json NameOfSpaceEntry(const SpaceEntry& entry) {
+  return entry.kind() == "other" ? SpaceWord(entry.name()) : common::Json(entry.name());
+}
+
+struct SpaceUse {
+  std::vector<SpaceAtSite> sites = {};
+  std::vector<Msg> wal_notes = {};
+  v1::SpaceResponse lists = {};
+  bool many_logs = false;  // `lists` names logs
+  bool brief = false;      // `lists` is cut to fit a screen
+  Status unread = {};      // why `lists` is empty
+
+  common::Json Json() const {
+    const auto site = [](const SpaceAtSite& one) -> common::Json {
+      return {{"name", one.name},
+              {"used_bytes", common::OrNull(one.used)},
+              {"wal_bytes", common::OrNull(one.wal)},
+              {"other_bytes", common::OrNull(one.other)},
+              {"free_bytes", common::OrNull(one.free)},
+              {"days_left", common::OrNull(one.days_left)},
+              {"disk_used_percent", common::OrNull(one.percent_used)}};
+    };
+    const auto note = [](const Msg& text) -> common::Json { return {{"text", text}}; };
+    const auto list = [](const auto& entries, const char* bytes_key) {
+      return common::ListOf(entries, [bytes_key](const SpaceEntry& entry) -> common::Json {
+        return {{"kind", SpaceWord(entry.kind())},
+                {"name", NameOfSpaceEntry(entry)},
+                {bytes_key, entry.bytes()}};
+      });
+    };
+    return {{"sites", common::ListOf(sites, site)},
+            {"wal_notes", common::ListOf(wal_notes, note)},
+            {"largest", list(lists.largest(), "bytes")},
+            {"growing", list(lists.growing(), "bytes_per_day")}};
+  }
+  std::string Text() const {
+    std::string text = SayTable(
+        "SITE {name} | KEMBAR {used_bytes:bytes} | WAL {wal_bytes:bytes} | OTHER "
+        "{other_bytes:bytes} | FREE {free_bytes:bytes} | DISK USED % {disk_used_percent} | "
+        "DAYS LEFT {days_left}",
+        sites, [](const SpaceAtSite& one) {
+          using common::OrNull;
+          return Columns(one.name, OrNull(one.used), OrNull(one.wal), OrNull(one.other),
+                         OrNull(one.free), OrNull(one.percent_used), OrNull(one.days_left));
+        });
+    for (const Msg& note : wal_notes) text += SayLine("\n{text}", note);
+    const auto row = [](const SpaceEntry& entry) {
+      return Columns(entry.bytes(), SpaceWord(entry.kind()), NameOfSpaceEntry(entry));
+    };
+    if (!lists.largest().empty()) text += SayLine("\nThe largest, with all their versions:");
+    text += SayTable("SIZE {bytes:bytes} | KIND {kind:word} | NAME {name}", lists.largest(), row);
+    if (!lists.growing().empty()) text += SayLine("\nWhat has grown fastest in the last week:");
+    text += SayTable("A DAY {bytes_per_day:bytes} | KIND {kind:word} | NAME {name}",
+                     lists.growing(), row);
+    if (many_logs) return text + SayLine("\n--log NAME shows what uses the disk space of one log.");
+    if (!brief || lists.largest().empty()) return text;
+    return text + SayLine("\n--top 10 lists more tables, folders and files.");
+  }
+  Status Error() const { return unread; }
+};
 
 // A hub has too many logs to read them all, so it names the largest.
-Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top, const MeasuredWal& wal) {
-  common::Json sites = common::Json::array();
+SpaceUse SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top, const MeasuredWal& wal) {
+  SpaceUse use{.wal_notes = NotesAboutWal(cluster, wal), .many_logs = true};
   std::map<std::string, uint64_t> sizes;
   for (const client::NodeView& node : cluster.nodes()) {
-    sites.push_back(SiteSpaceJson(node, "", wal));
+    use.sites.push_back(SpaceOfNode(node, "", wal));
     for (const v1::LogStatus& log : node.status.logs()) {
       sizes[log.log()] = std::max(sizes[log.log()], BytesOfLog(log));
     }
@@ -114,15 +179,13 @@ Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top, const Measu
   std::vector<std::pair<std::string, uint64_t>> logs(sizes.begin(), sizes.end());
   std::ranges::stable_sort(logs, [](const auto& a, const auto& b) { return a.second > b.second; });
   logs.resize(std::min<size_t>(logs.size(), top));
-  const auto entry = [](const auto& log) -> common::Json {
-    return {{"kind", Msg("log")}, {"name", log.first}, {"bytes", log.second}};
-  };
-  return {{{"sites", sites},
-           {"wal_notes", WalNotesJson(cluster, wal)},
-           {"largest", common::ListOf(logs, entry)},
-           {"growing", common::Json::array()}},
-          Stack({SpaceLayout(), Line("\n"
-                                     "--log NAME shows what uses the disk space of one log.")})};
+  for (const auto& [name, bytes] : logs) {
+    SpaceEntry* const entry = use.lists.add_largest();
+    entry->set_kind("log");
+    entry->set_name(name);
+    entry->set_bytes(bytes);
+  }
+  return use;
 }
 
 Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t top) {
@@ -147,30 +210,7 @@ Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t 
   return last;
 }
 
-common::Json TakersJson(const google::protobuf::RepeatedPtrField<v1::SpaceResponse::Entry>& entries,
-                        const char* bytes_key) {
-  return common::ListOf(
-      entries, [bytes_key](const v1::SpaceResponse::Entry& entry) -> common::Json {
-        // The words of the node, so that they are translated.
-        constexpr MsgPattern kWords[] = {MsgPattern("table"),
-                                         MsgPattern("folder"),
-                                         MsgPattern("file"),
-                                         MsgPattern("other"),
-                                         MsgPattern("large objects"),
-                                         MsgPattern("other records"),
-                                         MsgPattern("contents without a record")};
-        const auto translated = [&kWords](const std::string& text) {
-          const auto known = std::ranges::find(kWords, text, &MsgPattern::english);
-          return known == std::end(kWords) ? common::Json(text) : common::Json(Msg(*known));
-        };
-        return {{"kind", translated(entry.kind())},
-                {"name",
-                 entry.kind() == "other" ? translated(entry.name()) : common::Json(entry.name())},
-                {bytes_key, entry.bytes()}};
-      });
-}
-
-Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
+Result<SpaceUse> RunSpace(Context* context, const uint64_t& given_top) {
   const uint64_t top = given_top != 0 ? given_top : kSpaceTop;
   const bool brief = given_top == 0 && context->globals.output != "json";
   const client::LogHandle& handle = context->handle;
@@ -180,20 +220,14 @@ Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
     return SpaceOfManyLogs(*cluster, top, wal);
   }
   RETURN_IF_ERROR(handle.Open());
-  const common::Json sites = common::ListOf(
-      client::OfLog(cluster->nodes(), handle.log()),
-      [&](const client::NodeView& node) { return SiteSpaceJson(node, handle.log(), wal); });
+  SpaceUse use{.wal_notes = NotesAboutWal(*cluster, wal), .brief = brief};
+  for (const client::NodeView& node : client::OfLog(cluster->nodes(), handle.log()))
+    use.sites.push_back(SpaceOfNode(node, handle.log(), wal));
   // The disk space at the sites is worth showing also if the log cannot be read.
   const Result<v1::SpaceResponse> lists = AskForSpace(handle, brief ? kSpaceTopOfText : top);
-  const v1::SpaceResponse known = lists.ok() ? *lists : v1::SpaceResponse();
-  const Layout more = If("largest", Line("\n--top 10 lists more tables, folders and files."));
-  return Answer{{{"sites", sites},
-                 {"wal_notes", WalNotesJson(*cluster, wal)},
-                 {"largest", TakersJson(known.largest(), "bytes")},
-                 {"growing", TakersJson(known.growing(), "bytes_per_day")}},
-                brief ? Stack({SpaceLayout(), more}) : SpaceLayout(),
-                kExitOk,
-                lists.status()};
+  if (lists.ok()) use.lists = *lists;
+  use.unread = lists.status();
+  return use;
 }
 
 }  // namespace

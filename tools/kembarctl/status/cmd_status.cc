@@ -41,7 +41,25 @@ Result<common::LogView> ViewOfLog(Context* context, common::AlarmThresholds limi
   return view;
 }
 
-Result<Answer> ShowStatus(Context* context) {
+struct StatusOfLog {
+  common::LogView view;
+  std::optional<StatusRecovery> recovery;
+  LabelSource::Source labels;
+
+  common::Json Json() const {
+    common::Json json = common::StatusJson(view);
+    json["next"] = common::StepsJson(NextSteps(common::SituationsIn(view)));
+    json["recovery"] = recovery ? RecoveryJson(recovery->account) : common::Json();
+    if (recovery && !recovery->command.empty()) json["recovery"]["late"] = true;
+    return json;
+  }
+  std::string Text() const {
+    const LabelSource in_time(labels);
+    return StatusText(view, recovery);
+  }
+};
+
+Result<StatusOfLog> ShowStatus(Context* context) {
   ASSIGN_OR_RETURN(common::LogView view, ViewOfLog(context));
   // The sites answer at different instants, and a catch-up may have ended between them.
   const auto lags = [](const common::NodeRow& row) {
@@ -57,15 +75,11 @@ Result<Answer> ShowStatus(Context* context) {
     }
   }
   context->handle.OmitUncommittedNote();
-  const LabelSource labels(LabelsInTime(context->handle));
+  LabelSource::Source labels = LabelsInTime(context->handle);  // its time limit starts here
   AddLastTakeover(context->handle, &view);
   AddSharedChange(context->handle, &view);
-  common::Json json = common::StatusJson(view);
-  json["next"] = common::StepsJson(NextSteps(common::SituationsIn(view)));
-  const std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);
-  json["recovery"] = recovery ? RecoveryJson(recovery->account) : common::Json();
-  if (recovery && !recovery->command.empty()) json["recovery"]["late"] = true;
-  return Answer{std::move(json), Fixed(StatusText(view, recovery))};
+  std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);
+  return StatusOfLog{std::move(view), std::move(recovery), std::move(labels)};
 }
 
 Result<Answer> RunStatus(Context* context) {
@@ -76,8 +90,8 @@ Result<Answer> RunStatus(Context* context) {
   RETURN_IF_ERROR(cluster.status());
   const bool has_several = (*cluster)->Logs().size() > 1 ||
                            std::ranges::any_of((*cluster)->nodes(), &client::NodeView::in_hub_list);
-  if (context->globals.log.empty() && has_several) return RunHubStatus(context);
-  return ShowStatus(context);
+  if (context->globals.log.empty() && has_several) return AnswerOf(RunHubStatus(context));
+  return AnswerOf(ShowStatus(context));
 }
 
 struct CheckOptions {
@@ -86,15 +100,51 @@ struct CheckOptions {
 };
 
 // Prints one line for a monitoring system, whatever --output says.
-Result<Answer> RunCheck(Context* context, const CheckOptions& options) {
+Result<PluginExit> RunCheck(Context* context, const CheckOptions& options) {
   if (options.all) return CheckHub(context);
   if (!context->globals.log.empty()) context->handle = context->handle.AskingWholeHub();
   ASSIGN_OR_RETURN(const common::LogView view, ViewOfLog(context, options.limits));
   Print(CheckLine(view, options.limits) + "\n");
-  return Answer{.code = static_cast<int>(common::WorstOf(view))};
+  return PluginExit{common::WorstOf(view)};
 }
 
-common::Json VerifyNode(client::Cluster* cluster, const std::string& log,
+struct VerifiedSite {
+  std::string name;
+  uint64_t records = 0, chunks = 0;
+  std::vector<std::string> errors;
+};
+
+struct VerifiedSites {
+  std::string log;
+  std::vector<VerifiedSite> sites = {};
+
+  common::Json Json() const {
+    const auto entry = [](const VerifiedSite& site) -> common::Json {
+      return {{"name", site.name},
+              {"records", site.records},
+              {"blobs", site.chunks},
+              {"errors", site.errors}};
+    };
+    return {{"log", log}, {"nodes", common::ListOf(sites, entry)}};
+  }
+  std::string Text() const {
+    std::string text =
+        SayTable("SITE {name} | RECORDS {records} | CHUNKS {blobs} | ERRORS {errors:size}", sites,
+                 [](const VerifiedSite& one) {
+                   return Columns(one.name, one.records, one.chunks, one.errors);
+                 });
+    for (const VerifiedSite& site : sites) {
+      if (!site.errors.empty()) text += SayLine("{name}: {errors}", site.name, site.errors);
+    }
+    return text;
+  }
+  int ExitCode() const {
+    const auto is_intact = [](const VerifiedSite& site) { return site.errors.empty(); };
+    return std::ranges::all_of(sites, is_intact) ? kExitOk : kExitFailed;
+  }
+};
+
+VerifiedSite VerifyNode(client::Cluster* cluster, const std::string& log,
                         const client::NodeView& view) {
   const auto stubs = cluster->Stubs(view.address);
   const auto request = client::RequestFor<v1::VerifyRequest>(log);
@@ -113,13 +163,10 @@ common::Json VerifyNode(client::Cluster* cluster, const std::string& log,
   if (!status.ok()) errors.push_back(status.Prepend(Msg("could not be checked")).ToString());
   if (status.ok() && !last.done())
     errors.push_back(Msg("not finished: the site stopped responding").English());
-  return {{"name", view.label()},
-          {"records", last.records()},
-          {"blobs", last.blobs()},
-          {"errors", std::move(errors)}};
+  return {view.label(), last.records(), last.blobs(), std::move(errors)};
 }
 
-Result<Answer> RunVerify(Context* context, const std::string& at) {
+Result<VerifiedSites> RunVerify(Context* context, const std::string& at) {
   RETURN_IF_ERROR(context->handle.Open());
   client::Cluster* const cluster = context->handle.cluster();
   std::vector<client::NodeView> sites = client::OfLog(cluster->nodes(), context->handle.log());
@@ -127,22 +174,15 @@ Result<Answer> RunVerify(Context* context, const std::string& at) {
     ASSIGN_OR_RETURN(const client::NodeView* const only, context->handle.Site(at));
     sites = {*only};
   }
-  std::vector<std::future<common::Json>> checks;
+  std::vector<std::future<VerifiedSite>> checks;
   checks.reserve(sites.size());
   for (const client::NodeView& view : sites) {
     checks.push_back(
         std::async(std::launch::async, VerifyNode, cluster, context->handle.log(), view));
   }
-  common::Json nodes = common::Json::array();
-  int code = kExitOk;
-  for (std::future<common::Json>& check : checks) {
-    nodes.push_back(check.get());
-    if (!nodes.back()["errors"].empty()) code = kExitFailed;
-  }
-  const Layout table =
-      Rows("nodes", "SITE {name} | RECORDS {records} | CHUNKS {blobs} | ERRORS {errors:size}");
-  const Layout errors = Each("nodes", If("errors", Line("{name}: {errors}")));
-  return Answer{{{"log", context->handle.log()}, {"nodes", nodes}}, Stack({table, errors}), code};
+  VerifiedSites verified{context->handle.log()};
+  for (std::future<VerifiedSite>& check : checks) verified.sites.push_back(check.get());
+  return verified;
 }
 
 // Appends an operator's statement. Its payload has only the name and the reason.
@@ -233,7 +273,31 @@ Status ConfirmGaps(Context* context, const std::vector<Msg>& gaps) {
                                    "accept");
 }
 
-Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& options) {
+struct AcknowledgedAlarms {
+  struct One {
+    std::string id, text;
+  };
+  std::string node;
+  std::vector<One> alarms;
+  std::string next;
+
+  common::Json Json() const {
+    const auto entry = [](const One& one) -> common::Json {
+      return {{"id", one.id}, {"text", one.text}};
+    };
+    return {{"node", node}, {"acknowledged", common::ListOf(alarms, entry)}};
+  }
+  std::string Text() const {
+    std::string text;
+    for (const One& one : alarms) text += SayLine("acknowledged: {text}", one.text);
+    return text +
+           SayLine("{acknowledged:size} {alarm|alarms} of {node} acknowledged", alarms.size(),
+                   node) +
+           next;
+  }
+};
+
+Result<AcknowledgedAlarms> RunAcknowledge(Context* context, const AcknowledgeOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* found, context->handle.Site(options.node));
   const client::NodeView view = *found;
   const std::string& node = view.name;  // the item must spell the name as the node does
@@ -245,7 +309,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
                   Msg("somebody of that site types this command"));
   }
   const std::string& id = options.id;
-  common::Json alarms = common::Json::array();
+  std::vector<AcknowledgedAlarms::One> alarms;
   std::set<std::string> ended;
   std::vector<std::string> items;
   std::vector<Msg> shown;
@@ -264,7 +328,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
       items.push_back(AcknowledgedItem(node, alarm.key()));
     }
     const std::string text = gaps.empty() ? alarm.text() : NoteMsg(*FromProto(alarm)).English();
-    alarms.push_back({{"id", alarm.id()}, {"text", text}});
+    alarms.push_back({alarm.id(), text});
     if (!alarm.key().empty()) ended.insert(alarm.key());
   }
   if (!id.empty() && alarms.empty()) {
@@ -284,21 +348,46 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
   for (const std::string& item : items) RETURN_IF_ERROR(AppendStatement(context, item).status());
   WaitUntilEnded(context, node, ended);
   if (!id.empty()) NameOtherSites(context, node, id);
-  return Answer{{{"node", node}, {"acknowledged", std::move(alarms)}},
-                Stack({Each("acknowledged", Line("acknowledged: {text}")),
-                       Line("{acknowledged:size} {alarm|alarms} of {node} acknowledged"),
-                       NextIsStatus(*context)})};
+  return AcknowledgedAlarms{node, std::move(alarms), NextStatusText(*context)};
 }
 
-Result<Answer> RunSourceList(Context* context) {
-  ASSIGN_OR_RETURN(const common::LogView view, ViewOfLog(context));
-  return Answer{common::SourcesJson(view),
-                Stack({Rows("SOURCE {source} | LAST HEARD {last_time:time} | "
-                            "AGE {age_seconds:ago} | RECORD {last_index} | RETIRED {retired}"),
-                       Each("", Each("troubles", Line("{}")))})};
+struct SourceList {
+  common::LogView view;
+
+  common::Json Json() const { return common::SourcesJson(view); }
+  std::string Text() const {
+    std::string text = SayTable(
+        "SOURCE {source} | LAST HEARD {last_time:time} | "
+        "AGE {age_seconds:ago} | RECORD {last_index} | RETIRED {retired}",
+        view.sources, [](const v1::SourceStatus& source) {
+          return Columns(source.source(), source.last_time_us(), common::AgeSeconds(source),
+                         source.last_index(), source.retired());
+        });
+    for (const v1::SourceStatus& source : view.sources) {
+      for (const std::string& error : source.troubles()) text += SayLine("{}", error);
+    }
+    return text;
+  }
+};
+
+Result<SourceList> RunSourceList(Context* context) {
+  ASSIGN_OR_RETURN(common::LogView view, ViewOfLog(context));
+  return SourceList{std::move(view)};
 }
 
-Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
+struct SourceRetirement {
+  std::string source;
+  uint64_t index = 0;
+
+  common::Json Json() const { return {{"source", source}, {"index", index}}; }
+  std::string Text() const {
+    return SayLine(
+        "{source} is retired since record {index}; a new record from it makes it active again",
+        source, index);
+  }
+};
+
+Result<SourceRetirement> RunSourceRetire(Context* context, const std::string& source) {
   ASSIGN_OR_RETURN(const common::LogView view, ViewOfLog(context));
   const bool is_standby = source.starts_with(kStandbyPrefix) &&
                           std::ranges::count(view.verdict.evidence, source, &Evidence::name) > 0;
@@ -314,9 +403,7 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
   }
   ASSIGN_OR_RETURN(const v1::AppendResponse answer,
                    AppendStatement(context, kRetiredPrefix + source));
-  return Answer{
-      {{"source", source}, {"index", answer.index()}},
-      Line("{source} is retired since record {index}; a new record from it makes it active again")};
+  return SourceRetirement{source, answer.index()};
 }
 
 }  // namespace
@@ -328,7 +415,7 @@ void AddWhatReaderKnows(const Context& context, common::LogView* view) {
     view->primary_lost_data = office::AskFailoverPlanner(context.handle);
 }
 
-Result<Answer> ShowStatusOfLog(Context* context) { return ShowStatus(context); }
+Result<Answer> ShowStatusOfLog(Context* context) { return AnswerOf(ShowStatus(context)); }
 
 void AddStatusCommands(CommandLine* line) {
   const auto check = std::make_shared<CheckOptions>();

@@ -2,76 +2,22 @@
 #include "tools/kembarctl/status/hub_status.h"
 
 #include <absl/strings/str_join.h>
-#include <absl/strings/str_split.h>
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <set>
 
 #include "proto/wire/convert.h"
 #include "replicator/base/escape.h"
-#include "tools/common/status/verdict_facts.h"
 #include "tools/kembarctl/status/status_text.h"
-#include "tools/office/site/running_site.h"
 
 namespace kembar::ctl {
 namespace {
 
+using office::HubLog;
+
 constexpr size_t kLogsNamed = 10;
-
-// One log at one node, with its worst alarm there.
-struct HubLog {
-  const client::NodeView* node = nullptr;
-  // The status is empty if the alarm concerns the whole node.
-  const v1::LogStatus* status = &v1::LogStatus::default_instance();
-  std::optional<v1::Alarm> alarm = {};  // or the evidence that is missing
-  LogVerdict verdict = {};
-
-  Severity severity() const { return alarm ? FromProto(alarm->severity()) : Severity::kOk; }
-  std::string name() const { return status->log().empty() ? node->label() : status->log(); }
-  bool silent() const { return !node->reachable; }
-  // Only the JSON of `hub status` has this row. Its alarm is in the rows of its logs too.
-  bool repeats() const { return status->log().empty() && alarm && !alarm->only_logs().empty(); }
-  bool without_receiver() const {
-    return std::ranges::count(node->status.hub().without_receiver(), status->log()) > 0;
-  }
-};
-
-// An alarm of the whole node has a line of its own. It makes no log look worse, but none is safe.
-void AddHubVerdict(HubLog* log) {
-  log->verdict = common::VerdictAtNode(*log->node, log->status->log());
-  const auto is_own = [](const Alarm& reason) { return IsGap(reason.condition); };
-  const std::vector<Alarm>& reasons = log->verdict.reasons;
-  auto reason = std::ranges::find_if(reasons, is_own);
-  const auto counts = [log](const v1::Alarm& one) { return CountsFor(one, log->status->log()); };
-  if (reason == reasons.end() && std::ranges::none_of(log->node->status.alarms(), counts))
-    reason = reasons.begin();
-  if (reason == reasons.end() || log->severity() == Severity::kCritical) return;
-  ToProto(*reason, log->node->name, &log->alarm.emplace());
-}
-
-// A node that --node or the hub's list names may hold logs that no other one knows. That is less
-// likely if it is a site of each log that is shown, and these then say how much it is missed.
-void AddSilentNodes(const client::LogHandle& handle, std::vector<HubLog>* logs) {
-  const std::set<std::string> named =
-      absl::StrSplit(handle.options().nodes, absl::ByAnyChar(", \t\r\n"));
-  for (const client::NodeView& node : handle.cluster()->nodes()) {
-    if (node.reachable || (!node.in_hub_list && !named.contains(node.address))) continue;
-    const auto has_it = [&node](const HubLog& log) {
-      return log.status->log().empty() ||
-             std::ranges::count(office::SitesOf(*log.status), node.name) > 0;
-    };
-    const bool shown =
-        !node.in_hub_list && !node.name.empty() && std::ranges::all_of(*logs, has_it);
-    const Alarm alarm{.condition = shown ? Condition::kNodeSilent : Condition::kNeededNodeSilent,
-                      .values = {node.label()}};
-    HubLog row{&node};
-    ToProto(alarm, node.label(), &row.alarm.emplace());
-    logs->push_back(std::move(row));
-  }
-}
 
 // Takes the rows of silent nodes out, and returns a sentence about each.
 std::vector<Msg> TakeSilentNodes(std::vector<HubLog>* logs) {
@@ -85,41 +31,12 @@ std::vector<Msg> TakeSilentNodes(std::vector<HubLog>* logs) {
   return sentences;
 }
 
-// Each row gets its worst alarm, which a node names first.
-void AddLogsOfNode(const client::NodeView& node, std::vector<HubLog>* logs) {
-  std::map<std::string, size_t> places;
-  for (const v1::LogStatus& log : node.status.logs()) {
-    places[log.log()] = logs->size();
-    logs->push_back({&node, &log});
-  }
-  const auto give = [&](const std::string& row, const v1::Alarm& alarm) {
-    const auto [place, is_new] = places.try_emplace(row, logs->size());
-    if (is_new) logs->push_back({&node});
-    HubLog& log = (*logs)[place->second];
-    if (!log.alarm) log.alarm = alarm;
-  };
-  for (const v1::Alarm& alarm : node.status.alarms()) {
-    if (const auto known = FromProto(alarm); known && IsNote(*known)) continue;  // an older node
-    for (const std::string& log : alarm.only_logs()) give(log, alarm);
-    // No log has this name. An alarm about an office must not hide one about the node itself.
-    give(alarm.only_logs().empty() ? alarm.log() : "some logs", alarm);
-  }
-}
-
-// Returns all logs, the worst first, and ignores --log. The result points into the cluster's nodes.
+// Ignores --log.
 Result<std::vector<HubLog>> AllLogs(Context* context) {
   const client::LogHandle::Options& asked = context->handle.options();
   if (!asked.whole_hub || !asked.log.empty())
     context->handle = context->handle.OfLog("").AskingWholeHub();
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
-  std::vector<HubLog> logs;
-  for (const client::NodeView& node : cluster->nodes()) AddLogsOfNode(node, &logs);
-  for (HubLog& log : logs) {
-    if (!log.status->log().empty()) AddHubVerdict(&log);
-  }
-  AddSilentNodes(context->handle, &logs);
-  std::ranges::stable_sort(logs, IsWorse, &HubLog::severity);
-  return logs;
+  return office::ReadHubLogs(context->handle);
 }
 
 size_t Count(const std::vector<HubLog>& logs, Severity severity) {
@@ -130,7 +47,6 @@ common::Json HubJson(const std::vector<HubLog>& logs) {
   return common::ListOf(logs, [](const HubLog& log) -> common::Json {
     const v1::LogStatus& status = *log.status;
     const v1::Alarm& alarm = log.alarm ? *log.alarm : v1::Alarm::default_instance();
-    const v1::PackageTotals& count = status.packages();
     return {{"log", status.log()},
             {"node", log.node->label()},
             {"primary", status.primary()},
@@ -140,10 +56,9 @@ common::Json HubJson(const std::vector<HubLog>& logs) {
             {"safe_until", common::TimeOrNull(log.verdict.safe_until_us)},
             {"alarm", alarm.text()},
             {"since", common::TimeOrNull(alarm.since_us())},
-            {"packages", count.complete() + count.incomplete() + count.at_risk() +
-                             count.unproven() + count.arriving()},
-            {"incomplete", count.incomplete()},
-            {"count_outdated", count.outdated()},
+            {"packages", log.packages()},
+            {"incomplete", status.packages().incomplete()},
+            {"count_outdated", status.packages().outdated()},
             {"without_receiver", log.without_receiver()}};
   });
 }
@@ -179,7 +94,13 @@ std::string ReceiversNote(const std::vector<HubLog>& logs) {
          "\n";
 }
 
-std::string HubText(std::vector<HubLog> logs, bool several_nodes) {
+}  // namespace
+
+common::Json HubOverview::Json() const { return HubJson(all); }
+
+std::string HubOverview::Text() const {
+  const bool several_nodes = handle.cluster()->nodes().size() > 1;
+  std::vector<HubLog> logs = all;
   std::erase_if(logs, std::mem_fn(&HubLog::repeats));
   if (logs.empty()) {
     return SeverityWord(Severity::kUnknown, ReaderLanguage()) + ": " +
@@ -208,50 +129,65 @@ std::string HubText(std::vector<HubLog> logs, bool several_nodes) {
   return verdict + "\n" + HubTable(logs, several_nodes) + "\n" + NextText(next);
 }
 
-}  // namespace
+common::Json HubLogList::Json() const { return HubJson(logs); }
 
-Result<Answer> RunLogList(Context* context) {
-  ASSIGN_OR_RETURN(std::vector<HubLog> logs, AllLogs(context));
-  std::erase_if(logs, std::mem_fn(&HubLog::repeats));
-  for (const Msg& silent : TakeSilentNodes(&logs)) Note(Msg("warning: {}", {silent}));
+std::string HubLogList::Text() const {
   const auto is_of_hub = [](const client::NodeView& node) {
     return node.in_hub_list || node.IsHub();
   };
-  const Layout rows =
-      std::ranges::count_if(context->handle.cluster()->nodes(), is_of_hub) > 1
-          ? Rows(
-                "LOG {log} | NODE {node} | PRIMARY SITE {primary} | STATE {severity} | "
-                "PACKAGES {packages} | SAFE UNTIL {safe_until:time}")
-          : Rows(
-                "LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
-                "SAFE UNTIL {safe_until:time}");
-  return Answer{HubJson(logs),
-                Stack({rows,
-                       Each("", If("count_outdated",
-                                   Line("The count of packages of log {log} is out of date."))),
-                       Line("{:size} {log|logs}")})};
+  std::string text;
+  if (std::ranges::count_if(handle.cluster()->nodes(), is_of_hub) > 1) {
+    text = SayTable(
+        "LOG {log} | NODE {node} | PRIMARY SITE {primary} | STATE {severity} | "
+        "PACKAGES {packages} | SAFE UNTIL {safe_until:time}",
+        logs, [](const HubLog& log) {
+          return Columns(log.status->log(), log.node->label(), log.status->primary(),
+                         SeverityName(log.severity()), log.packages(),
+                         common::TimeOrNull(log.verdict.safe_until_us));
+        });
+  } else {
+    text = SayTable(
+        "LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
+        "SAFE UNTIL {safe_until:time}",
+        logs, [](const HubLog& log) {
+          return Columns(log.status->log(), log.status->primary(), SeverityName(log.severity()),
+                         log.packages(), common::TimeOrNull(log.verdict.safe_until_us));
+        });
+  }
+  for (const HubLog& log : logs) {
+    if (log.status->packages().outdated())
+      text += SayLine("The count of packages of log {log} is out of date.", log.status->log());
+  }
+  return text + SayLine("{:size} {log|logs}", logs.size());
 }
 
-Result<Answer> RunHubStatus(Context* context) {
-  ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
-  return Answer{HubJson(logs), Fixed(HubText(logs, context->handle.cluster()->nodes().size() > 1))};
+Result<HubLogList> RunLogList(Context* context) {
+  ASSIGN_OR_RETURN(std::vector<HubLog> logs, AllLogs(context));
+  std::erase_if(logs, std::mem_fn(&HubLog::repeats));
+  for (const Msg& silent : TakeSilentNodes(&logs)) Note(Msg("warning: {}", {silent}));
+  return HubLogList{context->handle, std::move(logs)};
 }
 
-Result<Answer> CheckHub(Context* context) {
+Result<HubOverview> RunHubStatus(Context* context) {
+  ASSIGN_OR_RETURN(std::vector<HubLog> logs, AllLogs(context));
+  return HubOverview{context->handle, std::move(logs)};
+}
+
+Result<PluginExit> CheckHub(Context* context) {
   ASSIGN_OR_RETURN(std::vector<HubLog> logs, AllLogs(context));
   std::erase_if(logs, std::mem_fn(&HubLog::repeats));
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
-  const size_t troubled = Count(logs, worst);
-  std::string text = worst == Severity::kOk ? "all " : std::to_string(troubled) + " of ";
+  const size_t affected = Count(logs, worst);
+  std::string text = worst == Severity::kOk ? "all " : std::to_string(affected) + " of ";
   text += std::to_string(logs.size()) + " logs are " + std::string(SeverityName(worst));
-  for (size_t i = 0; worst != Severity::kOk && i < std::min(troubled, kLogsNamed); ++i) {
+  for (size_t i = 0; worst != Severity::kOk && i < std::min(affected, kLogsNamed); ++i) {
     text += (i == 0 ? ": " : ", ") + logs[i].name();
   }
   const std::string figures =
       fmt::format("'logs'={} 'critical'={} 'warning'={}", logs.size(),
                   Count(logs, Severity::kCritical), Count(logs, Severity::kWarning));
   Print(PluginLine(worst, text, figures) + "\n");
-  return Answer{.code = static_cast<int>(worst)};
+  return PluginExit{worst};
 }
 
 }  // namespace kembar::ctl

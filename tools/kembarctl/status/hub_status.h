@@ -1,18 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 // hub_status.h — `hub status`, `log list` and `check --all`: every log of the nodes that --node
 // names, and of those in their mirror.hub_nodes.
-//
-// Only these nodes are asked, and what they say of their logs is shown. So a hub with 1,000 logs
-// answers at once, also when many of the other sites are silent.
 #pragma once
 
 #include "tools/kembarctl/base/commands.h"
+#include "tools/office/site/hub_logs.h"
 
 namespace kembar::ctl {
 
-Result<Answer> RunLogList(Context* context);
+// In both, the handle keeps alive the nodes that the logs point to.
+struct HubOverview {
+  client::LogHandle handle;
+  std::vector<office::HubLog> all;
+
+  common::Json Json() const;
+  std::string Text() const;
+};
+struct HubLogList {
+  client::LogHandle handle;
+  std::vector<office::HubLog> logs;
+
+  common::Json Json() const;
+  std::string Text() const;
+};
+
+// `check` has printed its line, whatever --output says. Only its exit code is left.
+struct PluginExit {
+  Severity severity = Severity::kUnknown;
+
+  static common::Json Json() { return {}; }
+  static std::string Text() { return {}; }
+  int ExitCode() const { return static_cast<int>(severity); }
+};
+
+Result<HubLogList> RunLogList(Context* context);
 // `status` gives the same answer if there are several logs and none is named.
-Result<Answer> RunHubStatus(Context* context);
-Result<Answer> CheckHub(Context* context);
+Result<HubOverview> RunHubStatus(Context* context);
+Result<PluginExit> CheckHub(Context* context);
 
 }  // namespace kembar::ctl

@@ -9,7 +9,7 @@
 
 #include "tools/common/client/log_handle.h"
 #include "tools/kembarctl/status/status_text.h"
-#include "tools/kembarctl/terminal/layout.h"
+#include "tools/kembarctl/terminal/lines.h"
 
 namespace kembar::ctl {
 

@@ -429,7 +429,7 @@ std::string FactsText(const common::LogView& view, const StatusSpace& space) {
   return "\n" + title + "\n" + FoldedTableText(rows, TerminalWidth());
 }
 
-// What gives way first: the accepted gaps, the last rows of the table, all sites at once, and then
+// What is dropped first: the accepted gaps, the last rows of the table, all sites at once, and then
 // the tenders with the latest deadlines.
 std::vector<StatusSpace> ShrinkingSpaces(const common::LogView& view) {
   std::vector<StatusSpace> spaces = {{}};
