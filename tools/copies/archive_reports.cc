@@ -50,12 +50,12 @@ Status RecordArchiveReport(const client::LogHandle& handle, const ArchiveReport&
 }
 
 // One log that knows of a disk speaks for all, so that a new log is not written under it either.
-Result<ArchivePlace> OpenArchivePlace(
+Result<ArchiveTarget> OpenArchiveTarget(
     const std::function<client::LogHandle(const std::string& log)>& handle_of,
     const archive::ArchiveSetup& setup, const std::string& config_file,
     const std::vector<std::string>& logs) {
   ASSIGN_OR_RETURN(auto store, setup.OpenStore());
-  if (!setup.on_disk()) return ArchivePlace{std::move(store)};
+  if (!setup.on_disk()) return ArchiveTarget{std::move(store)};
   ASSIGN_OR_RETURN(const archive::ArchiveDirectoryFacts now,
                    archive::InspectArchiveDirectory(store.get(), config_file));
   for (const std::string& log : logs) {
@@ -64,7 +64,7 @@ Result<ArchivePlace> OpenArchivePlace(
     if (reports.ok()) RETURN_IF_ERROR(archive::CheckDiskIsThere(*reports, now));
   }
   ASSIGN_OR_RETURN(std::string label, archive::Label(store.get()));
-  return ArchivePlace{std::move(store), std::move(label), now.mount_point};
+  return ArchiveTarget{std::move(store), std::move(label), now.mount_point};
 }
 
 Status ReportArchiveDamage(const client::LogHandle& handle, const archive::ArchiveSetup& setup,

@@ -25,12 +25,12 @@ Status ReportArchiveDamage(const client::LogHandle& handle, const archive::Archi
                            ObjectStore* store, const Status& damage, uint64_t step);
 
 // Where a run writes.
-struct ArchivePlace {
+struct ArchiveTarget {
   std::unique_ptr<ObjectStore> store;
   std::string label = {}, mount_point = {};  // of a disk
 };
 // kPrecondition: the archive was on a mounted disk, and none is there. A new disk gets its label.
-Result<ArchivePlace> OpenArchivePlace(
+Result<ArchiveTarget> OpenArchiveTarget(
     const std::function<client::LogHandle(const std::string& log)>& handle_of,
     const archive::ArchiveSetup& setup, const std::string& config_file,
     const std::vector<std::string>& logs);

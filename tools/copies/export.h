@@ -26,9 +26,8 @@ struct ExportResult {
   bool read_whole = false;    // false: only what was added was read from the disk
   int64_t read_whole_us = 0;  // when all of the copy was last read
 
-  bool lacks_something() const {
-    return !gaps.empty() || !lost.empty() || !lost_in_quarantine.empty();
-  }
+  bool has_whole_log() const { return gaps.empty() && lost.empty(); }  // apart from quarantine
+  bool lacks_something() const { return !has_whole_log() || !lost_in_quarantine.empty(); }
 };
 
 // Brings the copy in `dir` up to date with the node, and reads what it has added back from the

@@ -16,6 +16,8 @@ struct ImportedCopy {
   // Records that did not count, or would count for more than they did.
   uint64_t left_out = 0;
   uint64_t erased = 0;  // puts without a content, for which deletions were appended
+
+  uint64_t unchanged() const { return read - appended - left_out; }
 };
 // `name` is that of the log in the copy; empty: the same. A damaged copy needs `incomplete`. After
 // an error, the same call continues.

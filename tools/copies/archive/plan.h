@@ -23,6 +23,7 @@ struct HistoryEnd {
   uint64_t first_incomplete = 0;  // the first step before it that lacks an object; 0: none does
 
   uint64_t records() const { return head.after.size(); }
+  uint64_t unsigned_records() const { return records() - head.signed_records; }
   // What people type to name it.
   std::string ShortId() const { return name.id.substr(0, 12); }
 };

@@ -13,7 +13,6 @@
 #include "tools/copies/archive/config.h"
 #include "tools/copies/archive/disks.h"
 #include "tools/copies/archive/histories.h"
-#include "tools/copies/archive/round.h"
 #include "tools/copies/archive/turns.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/copies/archive_source.h"
@@ -71,7 +70,7 @@ Result<std::vector<std::string>> LogsToArchive(Context* context,
 struct ArchiveRunning {
   const ArchiveOptions& options;
   const archive::ArchiveSetup& setup;
-  Result<copies::ArchivePlace> place;
+  Result<copies::ArchiveTarget> target;
   int64_t renew_for_us;  // for each log
   int64_t turn_us;
   bool others_wait;  // there are several logs
@@ -81,9 +80,9 @@ archive::ArchiveRoundResult TryRound(const Context& context, const client::LogHa
                                      const ArchiveRunning& run, bool keeps, ArchiveReport* report) {
   const auto source =
       copies::OpenArchiveSource(handle, context.globals.here, run.options.past_damage);
-  if (!run.place.ok() || !source.ok()) {
+  if (!run.target.ok() || !source.ok()) {
     archive::ArchiveRoundResult round;
-    round.failure = run.place.ok() ? source.status() : run.place.status();
+    round.failure = run.target.ok() ? source.status() : run.target.status();
     report->failure = round.failure.message();
     return round;
   }
@@ -101,40 +100,39 @@ archive::ArchiveRoundResult TryRound(const Context& context, const client::LogHa
             return keeps = keeps && copies::RecordArchiveReport(handle, so_far).ok();
           },
       .renew_for_us = run.renew_for_us};
-  return archive::RunRound(run.place->store.get(), run.setup.key, handle.log(), source->get(),
+  return archive::RunRound(run.target->store.get(), run.setup.key, handle.log(), source->get(),
                            round, report);
 }
 
 // A log has one entry, however many turns it had.
-void AddRoundToAnswer(common::Json round, common::Json* logs) {
-  for (common::Json& earlier : *logs) {
-    if (earlier["log"] != round["log"]) continue;
-    for (const char* sum : {"new_records", "steps", "bytes", "sampled_steps"}) {
-      round[sum] = round[sum].get<uint64_t>() + earlier[sum].get<uint64_t>();
-    }
-    round["renewed"] = round["renewed"].get<bool>() || earlier["renewed"].get<bool>();
-    earlier = std::move(round);
-    return;
-  }
-  logs->push_back(std::move(round));
+void AddTurnOfLog(ArchiveRunOutcome::Log turn, std::vector<ArchiveRunOutcome::Log>* logs) {
+  const auto earlier = std::ranges::find(*logs, turn.name, &ArchiveRunOutcome::Log::name);
+  if (earlier == logs->end()) return logs->push_back(std::move(turn));
+  turn.round.new_records += earlier->round.new_records;
+  turn.round.written.steps += earlier->round.written.steps;
+  turn.round.written.bytes += earlier->round.written.bytes;
+  turn.round.sampled_steps += earlier->round.sampled_steps;
+  turn.round.renewed = turn.round.renewed || earlier->round.renewed;
+  *earlier = std::move(turn);
 }
 
 // Adds an entry to `logs` if the records were written.
 Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
-                     const ArchiveRunning& run, common::Json* logs, bool* paused) {
+                     const ArchiveRunning& run, std::vector<ArchiveRunOutcome::Log>* logs,
+                     bool* paused) {
   RETURN_IF_ERROR(handle.Open());
   // A log that cannot give or take a report needs its archive most, so the round runs anyway.
   const Result<std::vector<ArchiveReport>> read = copies::ReadArchiveReports(handle, run.setup);
   const std::vector<ArchiveReport> known = read.ok() ? *read : std::vector<ArchiveReport>();
-  const std::string label = run.place.ok() ? run.place->label : "";
+  const std::string label = run.target.ok() ? run.target->label : "";
   ArchiveReport report = archive::ReportOfDisk(known, run.setup.name(), label);
   report.overdue_s = run.setup.config.overdue_s;
   if (!label.empty()) {
     // A disk that is known keeps its report, wherever it is mounted.
     if (std::ranges::count(known, label, &ArchiveReport::disk) != 0) {
-      report.place = run.place->store->where();
+      report.place = run.target->store->where();
     }
-    report.mount_point = run.place->mount_point;
+    report.mount_point = run.target->mount_point;
   } else if (!run.setup.on_disk()) {
     report.disk = report.mount_point = "";
   }
@@ -155,24 +153,9 @@ Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
     if (recorded.ok() && round.failure.ok() && !*paused)
       recorded = copies::RecordArchiveReport(handle, other);
   }
-  if (const std::optional<archive::HistoryEnd>& end = round.written.end) {
-    AddRoundToAnswer({{"log", handle.log()},
-                      {"history", end->ShortId()},
-                      {"records", end->records()},
-                      {"root", ToHex(end->head.after.Root())},
-                      {"signed_records", end->head.signed_records},
-                      {"unsigned_records", end->records() - end->head.signed_records},
-                      {"missing_chunks", end->head.owed.size()},
-                      {"new_records", round.new_records},
-                      {"steps", round.written.steps},
-                      {"bytes", round.written.bytes},
-                      {"locked_until", common::TimeOrNull(end->head.locked_until_us)},
-                      {"renewed", round.renewed},
-                      {"steps_to_renew", round.steps_to_renew},
-                      {"left_steps_not_renewed", round.left_not_renewed},
-                      {"disk", label.empty() ? common::Json() : common::Json(report.name)},
-                      {"sampled_steps", round.sampled_steps}},
-                     logs);
+  if (round.written.end) {
+    AddTurnOfLog({handle.log(), round, label.empty() ? std::nullopt : std::optional(report.name)},
+                 logs);
   }
   RETURN_IF_ERROR(round.damage);
   RETURN_IF_ERROR(round.failure);
@@ -193,7 +176,7 @@ Status CheckArchiveFolder(const archive::ArchiveSetup& setup) {
 // Gives a turn to each log that is due. Returns whether one of them has more to write.
 Result<bool> RunArchivePass(Context* context, const ArchiveOptions& options,
                             const archive::ArchiveSetup& setup, archive::LogTurns* turns,
-                            Answer* answer) {
+                            ArchiveRunOutcome* outcome) {
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, LogsToArchive(context, setup.config));
   const bool several = logs.size() > 1;
   if (several && (options.orders.new_history || options.orders.from_step != 0)) {
@@ -209,7 +192,7 @@ Result<bool> RunArchivePass(Context* context, const ArchiveOptions& options,
   const auto reader_of = [&](const std::string& log) { return handle_of(log, /*alone=*/true); };
   const ArchiveRunning run{options,
                            setup,
-                           copies::OpenArchivePlace(reader_of, setup, options.config, logs),
+                           copies::OpenArchiveTarget(reader_of, setup, options.config, logs),
                            kRenewingUs / std::ssize(logs),
                            turns->TurnUs(std::ssize(logs)),
                            several};
@@ -218,9 +201,9 @@ Result<bool> RunArchivePass(Context* context, const ArchiveOptions& options,
     const int64_t began_us = MonoUs();
     if (!turns->IsDue(log, began_us)) continue;
     bool paused = false;
-    const Status done = ArchiveOneLog(*context, handle_of(log, /*alone=*/false), run,
-                                      &answer->json["logs"], &paused);
-    AddTroubleOfLog(log, done, answer);
+    const Status done =
+        ArchiveOneLog(*context, handle_of(log, /*alone=*/false), run, &outcome->logs, &paused);
+    AddErrorOfLog(log, done, &outcome->error);
     if (!paused) turns->Finish(log, began_us);
     any_paused = any_paused || paused;
   }
@@ -229,41 +212,84 @@ Result<bool> RunArchivePass(Context* context, const ArchiveOptions& options,
 
 }  // namespace
 
-void AddTroubleOfLog(const std::string& log, const Status& status, Answer* answer) {
+void AddErrorOfLog(const std::string& log, const Status& status, Status* first) {
   if (status.ok()) return;
-  if (!answer->trouble.ok()) return PrintError(status.Prepend(Msg("log {}", {log})));
-  answer->trouble = status.Prepend(Msg("log {}", {log}));
+  if (!first->ok()) return PrintError(status.Prepend(Msg("log {}", {log})));
+  *first = status.Prepend(Msg("log {}", {log}));
 }
 
-Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
+common::Json ArchiveRunOutcome::Json() const {
+  const auto entry = [](const Log& log) -> common::Json {
+    const archive::ArchiveRoundResult& round = log.round;
+    const archive::HistoryEnd& end = *round.written.end;
+    return {{"log", log.name},
+            {"history", end.ShortId()},
+            {"records", end.records()},
+            {"root", ToHex(end.head.after.Root())},
+            {"signed_records", end.head.signed_records},
+            {"unsigned_records", end.unsigned_records()},
+            {"missing_chunks", end.head.owed.size()},
+            {"new_records", round.new_records},
+            {"steps", round.written.steps},
+            {"bytes", round.written.bytes},
+            {"locked_until", common::TimeOrNull(end.head.locked_until_us)},
+            {"renewed", round.renewed},
+            {"steps_to_renew", round.steps_to_renew},
+            {"left_steps_not_renewed", round.left_not_renewed},
+            {"disk", common::OrNull(log.disk)},
+            {"sampled_steps", round.sampled_steps}};
+  };
+  return {{"archive", name}, {"logs", common::ListOf(logs, entry)}};
+}
+
+std::string ArchiveRunOutcome::Text() const {
+  std::string text;
+  for (const auto& [log, round, disk] : logs) {
+    const archive::HistoryEnd& end = *round.written.end;
+    text += SayLine(
+        "The archive has {records} {record|records} of log {log}. This run has sent {bytes:bytes}.",
+        end.records(), log, round.written.bytes);
+    if (end.head.locked_until_us != 0)
+      text += SayLine("No lock expires before {locked_until:time}.", end.head.locked_until_us);
+    if (disk && !disk->empty()) text += SayLine("Alarms call this disk {disk}.", *disk);
+    if (round.steps_to_renew != 0) {
+      text += SayLine("The next run renews the locks of {steps_to_renew} more {step|steps}.",
+                      round.steps_to_renew);
+    }
+    if (round.left_not_renewed != 0) {
+      text += SayLine(
+          "warning: the server did not renew the locks of {left_steps_not_renewed} "
+          "{step|steps} of a history that was left.",
+          round.left_not_renewed);
+    }
+    if (round.sampled_steps != 0)
+      text += SayLine("A sample was read back: {sampled_steps} of its steps.", round.sampled_steps);
+    if (end.unsigned_records() != 0) {
+      text += SayLine("warning: no checkpoint signs the last {unsigned_records} {record|records}.",
+                      end.unsigned_records());
+    }
+    if (!end.head.owed.empty()) {
+      text += SayLine("warning: no site could give {missing_chunks} {part|parts} of documents.",
+                      end.head.owed.size());
+    }
+  }
+  return text;
+}
+
+Result<ArchiveRunOutcome> RunArchiveRun(Context* context, const ArchiveOptions& options) {
   ASSIGN_OR_RETURN(const archive::ArchiveSetup setup, archive::ReadSetup(options.config));
   RETURN_IF_ERROR(CheckArchiveFolder(setup));
   ASSIGN_OR_RETURN(const Fd alone, WaitForOtherRun(options.config));
-  const Layout one =
-      Stack({Line("The archive has {records} {record|records} of log {log}. This run has sent "
-                  "{bytes:bytes}."),
-             If("locked_until", Line("No lock expires before {locked_until:time}.")),
-             If("disk", Line("Alarms call this disk {disk}.")),
-             If("steps_to_renew",
-                Line("The next run renews the locks of {steps_to_renew} more {step|steps}.")),
-             If("left_steps_not_renewed",
-                Line("warning: the server did not renew the locks of {left_steps_not_renewed} "
-                     "{step|steps} of a history that was left.")),
-             If("sampled_steps", Line("A sample was read back: {sampled_steps} of its steps.")),
-             If("unsigned_records",
-                Line("warning: no checkpoint signs the last {unsigned_records} {record|records}.")),
-             If("missing_chunks",
-                Line("warning: no site could give {missing_chunks} {part|parts} of documents."))});
-  Answer answer{{{"archive", setup.name()}, {"logs", common::Json::array()}}, Each("logs", one)};
+  ArchiveRunOutcome outcome{setup.name()};
   archive::LogTurns turns(setup.config.overdue_s);
   for (bool paused = true; paused;) {
-    const Result<bool> pass = RunArchivePass(context, options, setup, &turns, &answer);
-    if (!pass.ok() && !answer.trouble.ok()) PrintError(answer.trouble);
+    const Result<bool> pass = RunArchivePass(context, options, setup, &turns, &outcome);
+    if (!pass.ok() && !outcome.error.ok()) PrintError(outcome.error);
     ASSIGN_OR_RETURN(paused, pass);
     // Until the next pass, an office may have joined or fallen silent.
     context->handle = context->handle.OfLog(context->globals.log);
   }
-  return answer;
+  return outcome;
 }
 
 }  // namespace kembar::ctl

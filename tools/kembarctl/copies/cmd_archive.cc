@@ -10,12 +10,10 @@
 #include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "tools/common/target/folder.h"
+#include "tools/copies/archive/completeness.h"
 #include "tools/copies/archive/config.h"
 #include "tools/copies/archive/disks.h"
-#include "tools/copies/archive/histories.h"
-#include "tools/copies/archive/history_reader.h"
 #include "tools/copies/archive/locks.h"
-#include "tools/copies/archive/round.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/kembarctl/copies/archive_run.h"
 #include "tools/office/site/service_folders.h"
@@ -26,12 +24,22 @@ namespace {
 
 // ---- archive key -------------------------------------------------------------------------------
 
-Result<Answer> RunArchiveKey(Context*, const ArchiveOptions& options) {
+struct NewArchiveKey {
+  std::string file, fingerprint;
+
+  common::Json Json() const { return {{"file", file}, {"fingerprint", fingerprint}}; }
+  std::string Text() const {
+    return SayLine("{file} holds a new key with the fingerprint {fingerprint}.", file,
+                   fingerprint) +
+           SayLine(
+               "Print the file twice, and lock the papers away in two other "
+               "buildings. Without this key nobody can read the archive.");
+  }
+};
+
+Result<NewArchiveKey> RunArchiveKey(Context*, const ArchiveOptions& options) {
   ASSIGN_OR_RETURN(const archive::ArchiveKey key, archive::MakeKeyFile(options.to));
-  return Answer{{{"file", options.to}, {"fingerprint", key.Fingerprint()}},
-                Stack({Line("{file} holds a new key with the fingerprint {fingerprint}."),
-                       Line("Print the file twice, and lock the papers away in two other "
-                            "buildings. Without this key nobody can read the archive.")})};
+  return NewArchiveKey{options.to, key.Fingerprint()};
 }
 
 // ---- archive verify, archive restore -----------------------------------------------------------
@@ -70,35 +78,36 @@ Result<archive::ArchiveReader> OpenWholeArchive(ObjectStore* store, const archiv
   return archive_reader;
 }
 
-// The end of another history that says that this one was left; null: none does.
-const archive::HistoryEnd* WhoHasLeft(const std::vector<archive::HistoryEnd>& ends,
-                                      const archive::HistoryEnd& end) {
-  const auto found = std::ranges::find_if(ends, [&end](const archive::HistoryEnd& other) {
-    return std::ranges::count(other.head.left, end.name.id) != 0;
-  });
-  return found == ends.end() ? nullptr : &*found;
-}
+archive::StepProgress ShowArchiveProgress() { return ShowProgress(Msg("Archive, in steps")); }
 
-common::Json HistoriesJson(const archive::ArchiveReader& archive_reader,
-                           const std::vector<archive::HistoryEnd>& ends) {
-  return common::ListOf(ends, [&](const archive::HistoryEnd& end) -> common::Json {
-    const archive::HistoryEnd* const later = WhoHasLeft(ends, end);
-    return {
-        {"history", end.ShortId()},
-        {"records", end.records()},
-        {"root", ToHex(end.head.after.Root())},
-        {"last_record", common::TimeOrNull(end.head.last_record_us)},
-        {"stored", common::TimeOrNull(archive_reader.StoredUs(end.name))},
-        {"left_because", later == nullptr ? common::Json() : common::Json(later->head.left_why)}};
+common::Json HistoriesJson(const std::vector<archive::ListedHistory>& histories) {
+  return common::ListOf(histories, [](const archive::ListedHistory& one) -> common::Json {
+    return {{"history", one.end.ShortId()},
+            {"records", one.end.records()},
+            {"root", ToHex(one.end.head.after.Root())},
+            {"last_record", common::TimeOrNull(one.end.head.last_record_us)},
+            {"stored", common::TimeOrNull(one.stored_us)},
+            {"left_because", common::OrNull(one.left_why)}};
   });
 }
 
-Layout ShowHistories() {
-  return Each(
-      "histories",
-      Stack({Line("History {history} has {records} {record|records}, the last of "
-                  "{last_record:time}. The server got it at {stored:time}."),
-             If("left_because", Line("  Another history claims to replace it: {left_because}"))}));
+std::string HistoriesText(const std::vector<archive::ListedHistory>& histories) {
+  std::string text;
+  for (const auto& [end, stored_us, left_why] : histories) {
+    text += SayLine(
+        "History {history} has {records} {record|records}, the last of "
+        "{last_record:time}. The server got it at {stored:time}.",
+        end.ShortId(), end.records(), common::TimeOrNull(end.head.last_record_us),
+        common::TimeOrNull(stored_us));
+    if (left_why && !left_why->empty())
+      text += SayLine("  Another history claims to replace it: {left_because}", *left_why);
+  }
+  return text;
+}
+
+std::string SignedRecordsLine(const archive::ArchiveReadResult& read) {
+  if (read.signed_records == 0) return {};
+  return SayLine("A checkpoint signs {signed_records} {record|records}.", read.signed_records);
 }
 
 common::Json ReadingJson(const std::string& log, const archive::HistoryEnd& end,
@@ -116,105 +125,112 @@ common::Json ReadingJson(const std::string& log, const archive::HistoryEnd& end,
           {"damaged_step", common::OrNull(read.damaged_step != 0, read.damaged_step)}};
 }
 
-// Why the steps that were read are not the whole log, although none is damaged; OK: they are.
-Status LackOfReading(const archive::HistoryEnd& end, const archive::ArchiveReadResult& read) {
-  if (read.gaps != 0 || read.records != end.records()) {
-    return {Code::kCorrupt, Msg("the archive lacks records that the site had lost")};
-  }
-  if (read.missing_chunks == 0) return {};
-  return {Code::kNotFound,
-          Msg("the last run had not sent {} {part|parts} of documents", {read.missing_chunks}),
-          Msg("sudo kembarctl archive run")};
-}
+struct ArchiveVerifyOutcome {
+  std::string name;
+  std::vector<archive::VerifiedHistory> verified = {};
+  Status error = {};
 
-// Reads each history that no other one has left.
-Status VerifyArchivedLog(const Context& context, const archive::ArchiveSetup& setup,
-                         const archive::ArchiveReader& archive_reader, common::Json* logs) {
-  ASSIGN_OR_RETURN(const archive::ArchiveHistories found, archive::FindHistories(archive_reader));
-  const common::Json histories =
-      found.best.size() > 1 ? HistoriesJson(archive_reader, found.best) : common::Json::array();
-  Status damage = found.doubt, lack;
-  uint64_t step = 0;
-  size_t current = 0;
-  for (const archive::HistoryEnd& end : found.best) {
-    if (WhoHasLeft(found.best, end) != nullptr) continue;
-    ASSIGN_OR_RETURN(
-        const archive::ArchiveReadResult read,
-        archive::VerifyHistory(archive_reader, end, ShowProgress(Msg("Archive, in steps"))));
-    Status checked = archive::WithRewriteHint(read.damage, read.damaged_step);
-    uint64_t at = read.damaged_step;
-    if (checked.ok() && setup.lock_us() != 0) {
-      const int64_t until_us =
-          std::clamp(end.head.locked_until_us, WallUs(), WallUs() + setup.lock_us());
-      checked = archive::CheckLocks(archive_reader, archive_reader.tree().ChainTo(end.name).steps,
-                                    until_us, &at);
-      if (checked.code() != Code::kCorrupt) RETURN_IF_ERROR(checked);
+  common::Json Json() const {
+    const auto entry = [](const archive::VerifiedHistory& one) {
+      common::Json json = ReadingJson(one.log, one.end, one.read);
+      json.update({{"intact", one.intact},
+                   {"complete", one.complete},
+                   {"locked_until", common::TimeOrNull(one.locked_until_us)},
+                   {"histories", HistoriesJson(one.histories)}});
+      return json;
+    };
+    return {{"archive", name}, {"logs", common::ListOf(verified, entry)}};
+  }
+  std::string Text() const {
+    std::string text;
+    for (const archive::VerifiedHistory& one : verified) {
+      const archive::ArchiveReadResult& read = one.read;
+      text += HistoriesText(one.histories);
+      if (one.complete) {
+        text += SayLine(
+            "All {records} records of log {log} and their documents were read, "
+            "{bytes:bytes}. They are intact.",
+            read.records, one.log, read.bytes);
+      }
+      text += SignedRecordsLine(read);
+      if (one.locked_until_us != 0)
+        text += SayLine("No lock expires before {locked_until:time}.", one.locked_until_us);
+      if (read.gaps != 0)
+        text += SayLine("warning: it has {gaps} {gap|gaps}, where records are lost.", read.gaps);
+      if (read.missing_chunks != 0) {
+        text += SayLine("warning: {missing_chunks} {part|parts} of documents {is|are} missing.",
+                        read.missing_chunks);
+      }
     }
-    common::Json& entry = logs->emplace_back(ReadingJson(archive_reader.log(), end, read));
-    entry["intact"] = checked.ok() && found.doubt.ok();
-    if (lack.ok()) lack = LackOfReading(end, read);
-    entry["complete"] = checked.ok() && found.doubt.ok() && lack.ok();
-    entry["locked_until"] = common::TimeOrNull(checked.ok() ? end.head.locked_until_us : 0);
-    entry["histories"] = current++ == 0 ? histories : common::Json::array();
-    if (!checked.ok()) damage = checked;
-    if (!checked.ok()) step = at;
+    return text;
   }
-  if (current > 1) {
-    damage = {
-        Code::kDiverged, Msg("the archive holds histories that contradict each other"),
-        Msg("somebody else has the archive's key, or two logs have this name; see archive.md")};
-  }
-  if (damage.ok()) return lack;
+  Status Error() const { return error; }
+};
+
+Status VerifyArchivedLog(const Context& context, const archive::ArchiveSetup& setup,
+                         const archive::ArchiveReader& archive_reader,
+                         std::vector<archive::VerifiedHistory>* verified) {
+  ASSIGN_OR_RETURN(
+      const archive::LogFaults faults,
+      archive::VerifyLog(archive_reader, setup.lock_us(), ShowArchiveProgress, verified));
+  if (faults.damage.ok()) return faults.lack;
   // The verdict must learn of damage, if this server knows a node.
-  if (context.globals.node.empty()) return damage;
-  const Status reported = copies::ReportArchiveDamage(context.handle.OfLog(archive_reader.log()),
-                                                      setup, archive_reader.store(), damage, step);
+  if (context.globals.node.empty()) return faults.damage;
+  const Status reported =
+      copies::ReportArchiveDamage(context.handle.OfLog(archive_reader.log()), setup,
+                                  archive_reader.store(), faults.damage, faults.damaged_step);
   if (!reported.ok()) PrintError(reported);
-  return damage;
+  return faults.damage;
 }
 
-Result<Answer> RunArchiveVerify(Context* context, const ArchiveOptions& options) {
+Result<ArchiveVerifyOutcome> RunArchiveVerify(Context* context, const ArchiveOptions& options) {
   ASSIGN_OR_RETURN(const archive::ArchiveSetup setup, archive::ReadSetup(options.config));
   ASSIGN_OR_RETURN(const auto store, setup.OpenStore());
   ASSIGN_OR_RETURN(const auto logs, ArchivedLogs(*context, store.get(), setup.key));
-  const Layout one = Stack(
-      {ShowHistories(),
-       If("complete", Line("All {records} records of log {log} and their documents were read, "
-                           "{bytes:bytes}. They are intact.")),
-       If("signed_records", Line("A checkpoint signs {signed_records} {record|records}.")),
-       If("locked_until", Line("No lock expires before {locked_until:time}.")),
-       If("gaps", Line("warning: it has {gaps} {gap|gaps}, where records are lost.")),
-       If("missing_chunks",
-          Line("warning: {missing_chunks} {part|parts} of documents {is|are} missing."))});
-  Answer answer{{{"archive", setup.name()}, {"logs", common::Json::array()}}, Each("logs", one)};
+  ArchiveVerifyOutcome outcome{setup.name()};
   for (const std::string& log : logs) {
     const auto archive_reader = OpenWholeArchive(store.get(), setup.key, log, options.past_damage);
-    AddTroubleOfLog(log,
-                    archive_reader.ok()
-                        ? VerifyArchivedLog(*context, setup, *archive_reader, &answer.json["logs"])
-                        : archive_reader.status(),
-                    &answer);
+    AddErrorOfLog(log,
+                  archive_reader.ok()
+                      ? VerifyArchivedLog(*context, setup, *archive_reader, &outcome.verified)
+                      : archive_reader.status(),
+                  &outcome.error);
   }
-  return answer;
+  return outcome;
 }
 
-// Why a restored copy is not the whole log; OK: it is.
-Status LackOfRestore(const archive::HistoryEnd& end, const archive::ArchiveReadResult& read) {
-  if (!read.damage.ok()) {
-    if (read.intact_to.empty()) return read.damage;
-    return read.damage.WithHint(
-        Msg("for a copy that ends before the damage, use an empty directory and --history {}",
-            {read.intact_to.substr(0, end.ShortId().size())}));
-  }
-  if (read.gaps != 0 || read.records != end.records()) {
-    return {Code::kCorrupt, Msg("the copy lacks records"),
-            Msg("to import what is left: kembarctl import export DIR --incomplete")};
-  }
-  return LackOfReading(end, read).WithHint(
-      Msg("everything else is restored, and kembard --restore takes it"));
-}
+struct ArchiveRestoreOutcome {
+  std::string log, dir;
+  archive::RestoredLog restored;
 
-Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options) {
+  common::Json Json() const {
+    common::Json json = {{"log", log}};
+    if (restored.end) {
+      json = ReadingJson(log, *restored.end, restored.read);
+      json["dir"] = dir;
+    }
+    json["complete"] = restored.lack.ok();
+    json["histories"] = HistoriesJson(restored.histories);
+    return json;
+  }
+  std::string Text() const {
+    if (!restored.end) return HistoriesText(restored.histories);
+    if (!restored.lack.ok()) {
+      return HistoriesText(restored.histories) +
+             SayLine("{dir} has what could be read of log {log}. It is NOT complete.", dir, log);
+    }
+    return SayLine(
+               "{dir} has all {records} records of log {log} and their documents. The last "
+               "record is of {last_record:time}.",
+               dir, restored.read.records, log,
+               common::TimeOrNull(restored.end->head.last_record_us)) +
+           SignedRecordsLine(restored.read) +
+           SayLine("Next: sudo kembard --config /etc/kembar/kembard.toml --restore {dir}", dir);
+  }
+  Status Error() const { return restored.lack; }
+};
+
+Result<ArchiveRestoreOutcome> RunArchiveRestore(Context* context, const ArchiveOptions& options) {
   RETURN_IF_ERROR(common::CheckFolderIsUnused(nullptr, options.to));
   ASSIGN_OR_RETURN(const archive::ArchiveSetup setup, archive::ReadSetup(options.config));
   ASSIGN_OR_RETURN(const auto store, setup.OpenStore());
@@ -222,52 +238,27 @@ Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options
   if (logs.size() > 1) return NoArchivedLog(store.get(), setup.key, "");
   ASSIGN_OR_RETURN(const archive::ArchiveReader archive_reader,
                    OpenWholeArchive(store.get(), setup.key, logs.front(), options.past_damage));
-  archive::ArchiveHistories found;
-  if (options.history.empty()) {
-    ASSIGN_OR_RETURN(found, archive::FindHistories(archive_reader));
-    if (found.best.empty()) return found.doubt;
-  } else {
-    ASSIGN_OR_RETURN(found.best.emplace_back(), archive::FindEnd(archive_reader, options.history));
-  }
-  if (found.best.size() > 1) {
-    return Answer{
-        {{"log", archive_reader.log()},
-         {"complete", false},
-         {"histories", HistoriesJson(archive_reader, found.best)}},
-        ShowHistories(),
-        kExitFailed,
-        {Code::kDiverged,
-         Msg("nothing was restored: the archive holds histories that contradict each other"),
-         Msg("the newer one may be forged; choose one with --history ID")}};
-  }
-  const archive::HistoryEnd& end = found.best.front();
-  ASSIGN_OR_RETURN(const archive::ArchiveReadResult read,
-                   archive::RestoreHistory(archive_reader, end, options.to,
-                                           ShowProgress(Msg("Archive, in steps"))));
-  Status lack = LackOfRestore(end, read);
-  if (lack.ok()) lack = found.doubt;
-  const bool has_choice = !lack.ok() && found.ends.size() > 1;
-  if (has_choice) {
-    lack = archive::WithNextHint(
-        lack, Msg("try the other histories, each with --history ID and an empty directory"));
-  }
-  common::Json json = ReadingJson(archive_reader.log(), end, read);
-  json["dir"] = options.to;
-  json["complete"] = lack.ok();
-  json["histories"] =
-      has_choice ? HistoriesJson(archive_reader, found.ends) : common::Json::array();
-  const Layout whole =
-      Stack({Line("{dir} has all {records} records of log {log} and their documents. The last "
-                  "record is of {last_record:time}."),
-             If("signed_records", Line("A checkpoint signs {signed_records} {record|records}.")),
-             Line("Next: sudo kembard --config /etc/kembar/kembard.toml --restore {dir}")});
-  const Layout part = Line("{dir} has what could be read of log {log}. It is NOT complete.");
-  return Answer{json, lack.ok() ? whole : Stack({ShowHistories(), part}), kExitOk, lack};
+  ASSIGN_OR_RETURN(
+      archive::RestoredLog restored,
+      archive::RestoreLog(archive_reader, options.history, options.to, ShowArchiveProgress));
+  return ArchiveRestoreOutcome{archive_reader.log(), options.to, std::move(restored)};
 }
 
 // ---- archive give-up ---------------------------------------------------------------------------
 
-Result<Answer> RunArchiveGiveUp(Context* context, const ArchiveOptions& options) {
+struct ArchiveGivenUp {
+  std::string name, log;
+
+  common::Json Json() const { return {{"archive", name}, {"log", log}, {"given_up", true}}; }
+  std::string Text() const {
+    return SayLine(
+        "The archive {archive} is given up. Remove its configuration, or the next run "
+        "sets it up again.",
+        name);
+  }
+};
+
+Result<ArchiveGivenUp> RunArchiveGiveUp(Context* context, const ArchiveOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.BestNode());
   std::vector<ArchiveReport> reports;
   std::string names;
@@ -288,9 +279,7 @@ Result<Answer> RunArchiveGiveUp(Context* context, const ArchiveOptions& options)
   report.given_up = true;
   report.failure = context->ReasonOr("given up");
   RETURN_IF_ERROR(copies::RecordArchiveReport(context->handle, report));
-  return Answer{{{"archive", report.name}, {"log", context->handle.log()}, {"given_up", true}},
-                Line("The archive {archive} is given up. Remove its configuration, or the next run "
-                     "sets it up again.")};
+  return ArchiveGivenUp{report.name, context->handle.log()};
 }
 
 // ---- doctor ------------------------------------------------------------------------------------

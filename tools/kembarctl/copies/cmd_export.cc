@@ -20,48 +20,78 @@ struct CopyOptions {
   std::vector<std::string> exclude;
 };
 
-Answer AnswerOf(const copies::ExportResult& exported) {
-  const Layout whole =
-      exported.read_whole
-          ? Line(
-                "{dir} has all {records} records of log {log} and their documents, "
-                "{bytes:bytes}. Everything was read again and is intact.")
-          : Line(
-                "{dir} has all {records} records of log {log} and their documents, "
-                "{bytes:bytes}. What is new was read again and is intact. The rest was read at "
-                "{read_whole:time}; --check-all reads it now.");
-  const Layout done = exported.gaps.empty() && exported.lost.empty()
-                          ? whole
-                          : Line(
-                                "{dir} has what can be read of the {records} records of log {log} "
-                                "and of their documents, {bytes:bytes}. It is NOT complete.");
-  return Answer{
-      {{"log", exported.log},
-       {"dir", exported.dir},
-       {"records", exported.records},
-       {"root", ToHex(exported.root)},
-       {"bytes", exported.bytes},
-       {"mended", exported.repaired},
-       {"released", exported.erased},
-       {"read_whole", JsonTime(exported.read_whole_us)},
-       {"gaps", exported.gaps.size()},
-       {"missing_chunks", exported.missing_chunks},
-       {"missing_in_quarantine", common::ListOf(exported.lost_in_quarantine, common::JsonPath)}},
-      Stack({done,
-             If("released", Line("The sites have erased the contents of {released} old "
-                                 "{version|versions} of documents.")),
-             If("mended", Line("warning: its records were damaged, and were copied again. Do not "
-                               "trust this disk.")),
-             If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
-                                       "missing at the site too.")),
-             If("missing_in_quarantine", Line("No site has the contents of these documents in "
-                                              "quarantine: {missing_in_quarantine}"))})};
+std::string ErasedVersionsLine(uint64_t versions) {
+  if (versions == 0) return {};
+  return SayLine(
+      "The sites have erased the contents of {released} old {version|versions} of documents.",
+      versions);
 }
 
-Result<Answer> RunExport(Context* context, const CopyOptions& options) {
+struct ExportOutcome {
+  copies::ExportResult copy;
+  std::optional<std::string> removed_from = {};  // the site that has deleted the log
+
+  common::Json Json() const {
+    common::Json json = {
+        {"log", copy.log},
+        {"dir", copy.dir},
+        {"records", copy.records},
+        {"root", ToHex(copy.root)},
+        {"bytes", copy.bytes},
+        {"mended", copy.repaired},
+        {"released", copy.erased},
+        {"read_whole", JsonTime(copy.read_whole_us)},
+        {"gaps", copy.gaps.size()},
+        {"missing_chunks", copy.missing_chunks},
+        {"missing_in_quarantine", common::ListOf(copy.lost_in_quarantine, common::JsonPath)}};
+    if (removed_from) json["removed_from"] = *removed_from;
+    return json;
+  }
+  std::string FirstLine() const {
+    if (!copy.has_whole_log()) {
+      return SayLine(
+          "{dir} has what can be read of the {records} records of log {log} "
+          "and of their documents, {bytes:bytes}. It is NOT complete.",
+          copy.dir, copy.records, copy.log, copy.bytes);
+    }
+    if (copy.read_whole) {
+      return SayLine(
+          "{dir} has all {records} records of log {log} and their documents, "
+          "{bytes:bytes}. Everything was read again and is intact.",
+          copy.dir, copy.records, copy.log, copy.bytes);
+    }
+    return SayLine(
+        "{dir} has all {records} records of log {log} and their documents, "
+        "{bytes:bytes}. What is new was read again and is intact. The rest was read at "
+        "{read_whole:time}; --check-all reads it now.",
+        copy.dir, copy.records, copy.log, copy.bytes, copy.read_whole_us);
+  }
+  std::string Text() const {
+    std::string text = FirstLine() + ErasedVersionsLine(copy.erased);
+    if (copy.repaired) {
+      text += SayLine(
+          "warning: its records were damaged, and were copied again. Do not trust this disk.");
+    }
+    if (copy.missing_chunks != 0) {
+      text +=
+          SayLine("{missing_chunks} {part|parts} of documents {was|were} missing at the site too.",
+                  copy.missing_chunks);
+    }
+    if (!copy.lost_in_quarantine.empty()) {
+      text += SayLine(
+          "No site has the contents of these documents in quarantine: {missing_in_quarantine}",
+          common::ListOf(copy.lost_in_quarantine, common::JsonPath));
+    }
+    if (removed_from)
+      text += SayLine("Log {log} is deleted from {removed_from}.", copy.log, *removed_from);
+    return text;
+  }
+};
+
+Result<ExportOutcome> RunExport(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const copies::ExportResult exported,
                    copies::ExportLog(context->handle, options.dir, options.check_all));
-  return AnswerOf(exported);
+  return ExportOutcome{exported};
 }
 
 // The sites with which this server shares the log no more, once --at has deleted it.
@@ -74,60 +104,120 @@ Result<std::vector<std::string>> SitesPartedByRemoval(const Context& context) {
   return others;
 }
 
-Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
+Result<ExportOutcome> RunRemoveLog(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<std::string> parted, SitesPartedByRemoval(*context));
   ASSIGN_OR_RETURN(const copies::ExportResult exported,
                    copies::RemoveLog(context->handle, options.dir, options.incomplete));
   for (const Msg& line :
        office::AdviceAfterRemoval(common::kConfigDir, context->handle.log(), parted))
     Note(line);
-  Answer answer = AnswerOf(exported);
-  answer.json["removed_from"] = context->selected.at;
-  answer.layout = Stack({answer.layout, Line("Log {log} is deleted from {removed_from}.")});
-  return answer;
+  return ExportOutcome{exported, context->selected.at};
 }
 
-Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
+struct CopyImportOutcome {
+  copies::ImportedCopy done;
+
+  common::Json Json() const {
+    return {{"read", done.read},
+            {"appended", done.appended},
+            {"unchanged", done.unchanged()},
+            {"left_out", done.left_out},
+            {"released", done.erased},
+            {"missing_chunks", done.missing_chunks}};
+  }
+  std::string Text() const {
+    std::string text = SayLine("read {read}, appended {appended}, unchanged {unchanged}", done.read,
+                               done.appended, done.unchanged());
+    if (done.left_out != 0) {
+      text += SayLine(
+          "{left_out} {record is|records are} left out: accounts, orders with "
+          "a time limit, and what did not count in the old log.",
+          done.left_out);
+    }
+    text += ErasedVersionsLine(done.erased);
+    if (done.missing_chunks == 0) return text;
+    return text +
+           SayLine("{missing_chunks} {part|parts} of documents {is|are} missing in the copy.",
+                   done.missing_chunks);
+  }
+  int ExitCode() const { return done.missing_chunks == 0 ? kExitOk : kExitFailed; }
+};
+
+Result<CopyImportOutcome> RunImportCopy(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(
       const copies::ImportedCopy done,
       copies::ImportCopy(context->handle, options.dir, options.from, options.incomplete));
-  const auto [read, appended, missing, left_out, released] = done;
-  return Answer{
-      {{"read", read},
-       {"appended", appended},
-       {"unchanged", read - appended - left_out},
-       {"left_out", left_out},
-       {"released", released},
-       {"missing_chunks", missing}},
-      Stack(
-          {Line("read {read}, appended {appended}, unchanged {unchanged}"),
-           If("left_out", Line("{left_out} {record is|records are} left out: accounts, orders with "
-                               "a time limit, and what did not count in the old log.")),
-           If("released", Line("The sites have erased the contents of {released} old "
-                               "{version|versions} of documents.")),
-           If("missing_chunks",
-              Line("{missing_chunks} {part|parts} of documents {is|are} missing in the copy."))}),
-      missing == 0 ? kExitOk : kExitFailed};
+  return CopyImportOutcome{done};
 }
 
-Layout LeftForTheLine(const copies::ImportedContents& done) {
+std::string LeftToSendLine(const copies::ImportedContents& done) {
   if (!done.left_bytes && !done.initial_sync)
-    return Line("kembarctl status says how much must still be sent over the network.");
+    return SayLine("kembarctl status says how much must still be sent over the network.");
   if (!done.left_bytes) {
-    return Line(
+    return SayLine(
         "Only what the disk lacks must still be sent over the network. The agent has not said yet "
         "how much it has to send.");
   }
   if (done.initial_sync) {
-    return Line(
+    return SayLine(
         "About {left_bytes:bytes} must still be sent over the network, or more if the disk has "
-        "outdated or foreign files.");
+        "outdated or foreign files.",
+        *done.left_bytes);
   }
-  return *done.left_bytes == 0 ? Line("Nothing is left to send over the network.")
-                               : Line("{left_bytes:bytes} must still be sent over the network.");
+  if (*done.left_bytes == 0) return SayLine("Nothing is left to send over the network.");
+  return SayLine("{left_bytes:bytes} must still be sent over the network.", *done.left_bytes);
 }
 
-Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
+struct ContentsImportOutcome {
+  std::string log;
+  copies::ImportedContents done;
+
+  common::Json Json() const {
+    return {{"log", log},
+            {"site", done.site},
+            {"first_copy", done.initial_sync},
+            {"read_bytes", done.read_bytes},
+            {"stored_bytes", done.stored_bytes},
+            {"unnamed_bytes", done.unnamed_bytes},
+            {"foreign_bytes", done.foreign_bytes},
+            {"released_bytes", done.erased_bytes},
+            {"no_room_bytes", done.no_space_bytes},
+            {"unread", done.unread},
+            {"left_bytes", common::OrNull(done.left_bytes)}};
+  }
+  std::string Text() const {
+    std::string text = SayLine("{site} has taken {stored_bytes:bytes} from the disk.", done.site,
+                               done.stored_bytes);
+    if (done.foreign_bytes != 0) {
+      text += SayLine("{foreign_bytes:bytes} were left out, because no record names them.",
+                      done.foreign_bytes);
+    }
+    if (done.erased_bytes != 0) {
+      text += SayLine("{released_bytes:bytes} were left out, because a release names them.",
+                      done.erased_bytes);
+    }
+    if (done.no_space_bytes != 0) {
+      text += SayLine(
+          "warning: {no_room_bytes:bytes} were left out, to keep disk space free for "
+          "bids. Use --exclude, or give the log more space.",
+          done.no_space_bytes);
+    }
+    if (done.unread != 0) {
+      text +=
+          SayLine("warning: {unread} {file or folder was|files or folders were} not read whole.",
+                  done.unread);
+    }
+    if (done.initial_sync) {
+      text += SayLine(
+          "The initial sync is not finished. What no record names within a week is "
+          "deleted again. It is deleted earlier if needed data lacks disk space.");
+    }
+    return text + LeftToSendLine(done);
+  }
+  int ExitCode() const { return done.no_space_bytes == 0 ? kExitOk : kExitFailed; }
+};
+
+Result<ContentsImportOutcome> RunImportContents(Context* context, const CopyOptions& options) {
   const std::string &here = context->globals.here, &site = context->selected.at;
   if (!here.empty() && !client::IsSame(here, site)) {
     Note(
@@ -137,34 +227,7 @@ Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
   }
   ASSIGN_OR_RETURN(const copies::ImportedContents done,
                    copies::ImportContents(context->handle, options.dir, options.exclude));
-  return Answer{
-      {{"log", context->handle.log()},
-       {"site", done.site},
-       {"first_copy", done.initial_sync},
-       {"read_bytes", done.read_bytes},
-       {"stored_bytes", done.stored_bytes},
-       {"unnamed_bytes", done.unnamed_bytes},
-       {"foreign_bytes", done.foreign_bytes},
-       {"released_bytes", done.erased_bytes},
-       {"no_room_bytes", done.no_space_bytes},
-       {"unread", done.unread},
-       {"left_bytes", common::OrNull(done.left_bytes)}},
-      Stack(
-          {Line("{site} has taken {stored_bytes:bytes} from the disk."),
-           If("foreign_bytes",
-              Line("{foreign_bytes:bytes} were left out, because no record names them.")),
-           If("released_bytes",
-              Line("{released_bytes:bytes} were left out, because a release names them.")),
-           If("no_room_bytes",
-              Line("warning: {no_room_bytes:bytes} were left out, to keep disk space free for "
-                   "bids. Use --exclude, or give the log more space.")),
-           If("unread",
-              Line("warning: {unread} {file or folder was|files or folders were} not read whole.")),
-           If("first_copy",
-              Line("The initial sync is not finished. What no record names within a week is "
-                   "deleted again. It is deleted earlier if needed data lacks disk space.")),
-           LeftForTheLine(done)}),
-      done.no_space_bytes == 0 ? kExitOk : kExitFailed};
+  return ContentsImportOutcome{context->handle.log(), done};
 }
 
 }  // namespace
