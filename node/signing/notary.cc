@@ -136,7 +136,6 @@ void CheckpointNotary::Round() {
   Outbox outbox;
   const std::set<std::string> due = TakeNews(now.mono_ms);
   for (const std::string& log : due) Advance(log, world, &outbox);
-  AgeNotes(now.mono_ms);
   if (!MakeDurable().ok()) return unsent_.insert(due.begin(), due.end());
   for (auto& [log, sends] : outbox) {
     for (auto& [peer, message] : sends) options_.send(peer, log, std::move(message));
@@ -145,6 +144,7 @@ void CheckpointNotary::Round() {
     SignerOf(log).Repeat();
     wake_ms_[log] = 0;
   }
+  AgeNotes(now.mono_ms);  // only after the sync, because an aged note is given to anybody who asks
 }
 
 // Returns the logs that need a check.
