@@ -152,8 +152,7 @@ class NodeArchiveSource final : public archive::ArchiveSource {
 
   // Reads every version of every document.
   Status ListFirstUses(uint64_t to) {
-    std::map<Digest, uint64_t>& uses = listed_.emplace();
-    listed_to_ = to;
+    std::map<Digest, uint64_t> uses;
     const auto take = [&uses](const LoggedVersion& one) {
       if (one.deleted) return true;
       for (const Digest& chunk : ChunksNamedBy(RecordKind::kPut, one.item, one.payload)) {
@@ -162,9 +161,14 @@ class NodeArchiveSource final : public archive::ArchiveSource {
       }
       return true;
     };
-    return history::LogReader(node_, log(), SkippingDamage())
-        .Versions({.prefix = kDocumentPrefix, .as_of = to, .older = true, .any_order = true}, take)
-        .Prepend(Msg::Plain(site_));
+    RETURN_IF_ERROR(
+        history::LogReader(node_, log(), SkippingDamage())
+            .Versions({.prefix = kDocumentPrefix, .as_of = to, .older = true, .any_order = true},
+                      take)
+            .Prepend(Msg::Plain(site_)));
+    listed_ = std::move(uses);
+    listed_to_ = to;
+    return {};
   }
 
   const client::LogHandle handle_;

@@ -137,19 +137,20 @@ Status OlderListing::FindSuspects() {
   v1::ListItemsRequest request = request_;
   request.set_as_records(true);
   request.set_past_damage(true);
-  suspects_.emplace();
+  decltype(suspects_)::value_type found;
   Status unreadable;
   const auto take = [&](const v1::ListItemsResponse& answer) {
     for (const std::string& frame : answer.records()) {
       const Result<RecordView> record = ViewRecord(frame);
       unreadable = record.status();
       if (!record.ok()) return false;
-      if (IsIgnored(*record)) suspects_->emplace(record->package, record->item);
+      if (IsIgnored(*record)) found.emplace(record->package, record->item);
     }
     return true;
   };
   RETURN_IF_ERROR(
       ReadStream(node_->tender, &v1::Tender::Stub::ListItems, request, take, deadline_));
+  if (unreadable.ok()) suspects_ = std::move(found);
   return unreadable;
 }
 
