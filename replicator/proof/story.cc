@@ -108,4 +108,40 @@ std::vector<FileStory> FileStories(std::string_view package, std::span<const Rec
   return stories;
 }
 
+std::vector<ItemStory> ItemStories(std::string_view package, std::span<const RecordView> entries) {
+  std::map<std::string_view, ItemStory> by_item;
+  for (const RecordView& record : entries) {
+    if (record.package != package || IsDocument(record.item)) continue;
+    ItemStory& story = by_item[record.item];
+    story.versions.push_back(record);
+    story.changed = story.changed || record.kind == RecordKind::kDelete ||
+                    record.payload != story.versions.front().payload;
+  }
+  std::vector<ItemStory> stories;
+  stories.reserve(by_item.size());
+  for (auto& one : by_item) stories.push_back(std::move(one.second));
+  return stories;
+}
+
+std::vector<ContentMatch> FindContent(std::span<const FileStory> documents,
+                                      std::span<const ItemStory> items, const Digest& sha256) {
+  std::vector<ContentMatch> matches;
+  for (const FileStory& story : documents) {
+    const bool changed = story.replaced || story.state != FileStory::State::kPresent;
+    for (size_t i = 0; i < story.versions.size(); ++i) {
+      const FileVersion& version = story.versions[i];
+      if (version.document.sha256 != sha256) continue;
+      matches.push_back({story.item, i + 1, story.versions.size(), version.belongs_from, changed});
+    }
+  }
+  for (const auto& [versions, changed] : items) {
+    for (size_t i = 0; i < versions.size(); ++i) {
+      const RecordView& record = versions[i];
+      if (record.kind == RecordKind::kDelete || Sha256({record.payload}) != sha256) continue;
+      matches.push_back({std::string(record.item), i + 1, versions.size(), record.index, changed});
+    }
+  }
+  return matches;
+}
+
 }  // namespace kembar::proof

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// story.h — the history of each document of a package, by the records of a proof: which contents it
+// story.h — the history of each item of a package, by the records of a proof: which contents it
 // has had, and what became of them. Points in time are record indices.
 //
 // Pure.
@@ -53,5 +53,24 @@ struct FileStory {
 
 // The documents by their items. `entries` are as for FindLinks.
 std::vector<FileStory> FileStories(std::string_view package, std::span<const RecordView> entries);
+
+// A row, or another item that is no document.
+struct ItemStory {
+  std::vector<RecordView> versions;  // the oldest first; never empty
+  bool changed = false;              // it was deleted once, or its versions differ
+};
+// They are sorted by their items, and point where `entries` point.
+std::vector<ItemStory> ItemStories(std::string_view package, std::span<const RecordView> entries);
+
+// A version that has the content in question.
+struct ContentMatch {
+  std::string item;
+  size_t version = 0, versions = 0;  // the first version has the number 1
+  uint64_t belongs_from = 0;         // as in FileVersion
+  bool changed = false;              // the item has not stayed the same, or not in the package
+};
+// The documents come first. Other items count too, because `append --file` makes a file a payload.
+std::vector<ContentMatch> FindContent(std::span<const FileStory> documents,
+                                      std::span<const ItemStory> items, const Digest& sha256);
 
 }  // namespace kembar::proof

@@ -141,19 +141,18 @@ Result<CancelledErasure> CancelErasureOrder(const client::LogHandle& handle, con
     if (answer.ok()) {
       cancelled.sites.push_back(site->name);
       record = *answer;
-    } else if (cancelled.trouble.ok()) {
-      cancelled.trouble = answer.status();
+    } else if (cancelled.error.ok()) {
+      cancelled.error = answer.status();
     }
   }
-  if (cancelled.sites.empty()) return cancelled.trouble;
+  if (cancelled.sites.empty()) return cancelled.error;
   const Status appended = AppendErasureRecord(handle, record);
-  if (cancelled.trouble.ok()) {
+  if (cancelled.error.ok()) {
     if (!appended.ok())
       handle.audience()->Warn(appended.Prepend(Msg("the log lacks the cancellation")));
-  } else if (cancelled.trouble.advice().empty() &&
-             cancelled.trouble.code() != Code::kPrecondition) {
-    cancelled.trouble =
-        cancelled.trouble.WithHint(Msg("type the command again when that site is back"));
+  } else if (cancelled.error.advice().empty() && cancelled.error.code() != Code::kPrecondition) {
+    cancelled.error =
+        cancelled.error.WithHint(Msg("type the command again when that site is back"));
   }
   return cancelled;
 }

@@ -36,7 +36,7 @@ Status SignErasureOrder(const client::LogHandle& handle, const client::NodeView&
 
 struct CancelledErasure {
   std::vector<std::string> sites;  // these will never carry the order out
-  Status trouble;                  // why another site may, or has done so already
+  Status error;                    // why another site may, or has done so already
 };
 // Tells every site, because a primary could hide the record. It fails if none has taken it.
 Result<CancelledErasure> CancelErasureOrder(const client::LogHandle& handle, const std::string& id,

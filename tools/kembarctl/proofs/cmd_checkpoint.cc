@@ -2,6 +2,9 @@
 // cmd_checkpoint.cc — `checkpoint` prints signed notes, public keys and evidence, and `rotate-keys`
 // replaces the keys of a node (docs/internals/operating-rules.md).
 #include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "replicator/checkpoints/message.h"
@@ -76,11 +79,37 @@ Result<std::vector<NoteKey>> KeysOfAnswer(const v1::CheckpointsResponse& answer)
   return keys;
 }
 
+struct PublicKeyList {
+  struct Entry {
+    NoteKey key;
+    std::string listed_by;
+    std::optional<std::string> handed_by;
+  };
+  std::map<std::string, Entry> by_line;
+
+  common::Json Json() const {
+    return common::ListOf(by_line, [](const auto& one) -> common::Json {
+      const NoteKey& key = one.second.key;
+      return {{"key", one.first},
+              {"site", key.Site()},
+              {"institution", common::OrNull(!key.Institution().empty(), key.Institution())},
+              {"use", key.type == NoteKeyType::kSigning ? "signing" : "cosigning"},
+              {"listed_by", one.second.listed_by},
+              {"handed_by", common::OrNull(one.second.handed_by)}};
+    });
+  }
+  std::string Text() const {
+    std::string text;
+    for (const auto& one : by_line) text += one.first + "\n";
+    return text;
+  }
+};
+
 // A site could make up a key in the name of another one. So the reader hears of each key that its
 // own site has not listed.
-Result<Answer> ShowCheckpointKeys(const client::Cluster& cluster,
-                                  const std::vector<v1::CheckpointsResponse>& answers) {
-  std::map<std::string, common::Json> found;                           // by line
+Result<PublicKeyList> ShowCheckpointKeys(const client::Cluster& cluster,
+                                         const std::vector<v1::CheckpointsResponse>& answers) {
+  PublicKeyList found;
   std::map<std::string, std::pair<std::string, std::string>> hearsay;  // its name, and who lists it
   for (const v1::CheckpointsResponse& answer : answers) {
     ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
@@ -92,75 +121,88 @@ Result<Answer> ShowCheckpointKeys(const client::Cluster& cluster,
       const std::string line = FormatNoteKey(key);
       const bool own = !handed.contains(line) &&
                        (key.name == own_name || key.name == SiteKeyName("", answer.node()));
-      if (found.contains(line) && !own) continue;
+      if (found.by_line.contains(line) && !own) continue;
       hearsay[line] = {key.name, handed.contains(line) ? handed.at(line) : answer.node()};
       if (own) hearsay.erase(line);
-      found[line] = {
-          {"key", line},
-          {"site", key.Site()},
-          {"institution", common::OrNull(!key.Institution().empty(), key.Institution())},
-          {"use", key.type == NoteKeyType::kSigning ? "signing" : "cosigning"},
-          {"listed_by", answer.node()},
-          {"handed_by", handed.contains(line) ? common::Json(handed.at(line)) : common::Json()}};
+      found.by_line[line] = {key, answer.node(), std::nullopt};
+      if (handed.contains(line)) found.by_line[line].handed_by = handed.at(line);
     }
-  }
-  std::string text;
-  common::Json list = common::Json::array();
-  for (const auto& [line, key] : found) {
-    text += line + "\n";
-    list.push_back(key);
   }
   std::set<std::pair<std::string, std::string>> noted;
   for (const auto& [line, claim] : hearsay) {
     if (!noted.insert(claim).second) continue;
     Note(Msg("note: keys of {} are listed on the word of {}", {claim.first, claim.second}));
   }
-  return Answer{std::move(list), Fixed(text)};
+  return found;
 }
 
-Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers) {
-  std::string text;
-  common::Json list = common::Json::array();
+struct EvidenceList {
+  std::vector<std::pair<std::string, v1::TwoHistories>> found;  // with the node that found each
+
+  common::Json Json() const {
+    return common::ListOf(found, [](const auto& entry) -> common::Json {
+      const v1::TwoHistories& one = entry.second;
+      return {{"found_by", entry.first},
+              {"primary", one.primary()},
+              {"time", JsonTime(one.found_us())},
+              {"acknowledged", one.acknowledged()},
+              {"first", one.first()},
+              {"second", one.second()}};
+    });
+  }
+  std::string Text() const {
+    std::string text;
+    for (const auto& [node, one] : found)
+      text += (text.empty() ? "" : "\n") + one.first() + "\n" + one.second();
+    return text;
+  }
+};
+
+Result<EvidenceList> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers) {
+  EvidenceList list;
   for (const v1::CheckpointsResponse& answer : answers) {
     for (const v1::TwoHistories& one : answer.evidence()) {
-      for (const std::string* note : {&one.first(), &one.second()}) {
+      for (const std::string* note : {&one.first(), &one.second()})
         RETURN_IF_ERROR(ParseCheckpointNote(*note).status().Prepend(Msg::Plain(answer.node())));
-        text += (text.empty() ? "" : "\n") + *note;
-      }
       Note(Msg("At {}, {} found that {} has signed two diverging histories.",
                {TimestampMsg(one.found_us()), answer.node(), one.primary()}));
-      list.push_back({{"found_by", answer.node()},
-                      {"primary", one.primary()},
-                      {"time", JsonTime(one.found_us())},
-                      {"acknowledged", one.acknowledged()},
-                      {"first", one.first()},
-                      {"second", one.second()}});
+      list.found.emplace_back(answer.node(), one);
     }
   }
-  if (list.empty()) Note(Msg("No site that was asked has seen diverging histories."));
-  return Answer{std::move(list), Fixed(text)};
+  if (list.found.empty()) Note(Msg("No site that was asked has seen diverging histories."));
+  return list;
 }
 
-Result<Answer> ShowCheckpointNote(const v1::CheckpointsResponse& answer, const std::string& text) {
+struct ShownCheckpoint {
+  std::string log, node, note;
+  VerifiedCheckpoint verified;
+
+  common::Json Json() const {
+    const auto describe = [](const GoodSignature& one) -> common::Json {
+      const bool has_time = one.key.type == NoteKeyType::kCosigning;
+      const int64_t time_s = std::min<int64_t>(one.time_s, INT64_MAX / 1'000'000);
+      return {{"site", one.key.Site()},
+              {"key", FormatNoteKey(one.key)},
+              {"time", common::OrNull(has_time, JsonTime(time_s * 1'000'000))}};
+    };
+    return {{"log", log},
+            {"node", node},
+            {"origin", verified.checkpoint.origin},
+            {"size", verified.checkpoint.size},
+            {"root", ToHex(verified.checkpoint.root)},
+            {"signatures", common::ListOf(verified.signatures, describe)},
+            {"note", note}};
+  }
+  std::string Text() const { return note; }
+};
+
+Result<ShownCheckpoint> ShowCheckpointNote(const v1::CheckpointsResponse& answer,
+                                           const std::string& text) {
   ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
   ASSIGN_OR_RETURN(
       const VerifiedCheckpoint verified,
       VerifyCheckpoint(text, keys).Prepend(Msg("the checkpoint of {}", {answer.node()})));
-  const auto describe = [](const GoodSignature& one) -> common::Json {
-    const bool has_time = one.key.type == NoteKeyType::kCosigning;
-    const int64_t time_s = std::min<int64_t>(one.time_s, INT64_MAX / 1'000'000);
-    return {{"site", one.key.Site()},
-            {"key", FormatNoteKey(one.key)},
-            {"time", common::OrNull(has_time, JsonTime(time_s * 1'000'000))}};
-  };
-  return Answer{{{"log", answer.log()},
-                 {"node", answer.node()},
-                 {"origin", verified.checkpoint.origin},
-                 {"size", verified.checkpoint.size},
-                 {"root", ToHex(verified.checkpoint.root)},
-                 {"signatures", common::ListOf(verified.signatures, describe)},
-                 {"note", text}},
-                Fixed(text)};
+  return ShownCheckpoint{answer.log(), answer.node(), text, verified};
 }
 
 // The newest note is that of the first node that has one. The oldest one may be at any node.
@@ -171,8 +213,8 @@ Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options)
                       Msg("give one of them"));
   }
   ASSIGN_OR_RETURN(const auto answers, AskAllForCheckpoints(context, options.covering));
-  if (options.keys) return ShowCheckpointKeys(*context->handle.cluster(), answers);
-  if (options.evidence) return ShowEvidence(answers);
+  if (options.keys) return AnswerOf(ShowCheckpointKeys(*context->handle.cluster(), answers));
+  if (options.evidence) return AnswerOf(ShowEvidence(answers));
   const v1::CheckpointsResponse* best = nullptr;
   std::string best_text;
   uint64_t best_size = UINT64_MAX;
@@ -187,7 +229,7 @@ Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options)
     best_size = note.checkpoint.size;
     best_text = std::move(text);
   }
-  if (best != nullptr) return ShowCheckpointNote(*best, best_text);
+  if (best != nullptr) return AnswerOf(ShowCheckpointNote(*best, best_text));
   Msg lacks = Msg("nothing of log {} is signed yet", {context->handle.log()});
   if (options.cosigned || options.covering != 0) {
     lacks = Msg("no mirror has cosigned such a checkpoint of log {} yet", {context->handle.log()});
@@ -196,7 +238,20 @@ Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options)
                 Msg("wait a few seconds; if it lasts, see kembarctl status"));
 }
 
-Result<Answer> RunRotateKeys(Context* context, const CheckpointOptions& options) {
+struct RotatedKeys {
+  std::string node;
+  std::vector<std::string> keys;
+
+  common::Json Json() const { return {{"node", node}, {"keys", keys}}; }
+  std::string Text() const {
+    std::string text =
+        SayLine("{node} signs with new keys. Its old public keys stay listed.", node);
+    for (const std::string& key : keys) text += SayLine("{}", key);
+    return text;
+  }
+};
+
+Result<RotatedKeys> RunRotateKeys(Context* context, const CheckpointOptions& options) {
   ASSIGN_OR_RETURN(client::Cluster* const cluster, context->handle.Connect());
   const client::NodeView* const node = cluster->Find(cluster->NameOf(options.node));
   if (node == nullptr) return Status(Code::kNotFound, Msg("no site is called {}", {options.node}));
@@ -207,10 +262,7 @@ Result<Answer> RunRotateKeys(Context* context, const CheckpointOptions& options)
       client::Call(cluster->Stubs(node->address)->checkpoints.get(),
                    &v1::Checkpoints::Stub::RotateKeys, v1::RotateKeysRequest(),
                    context->handle.timeout(), Msg("replace the keys of {}", {node->name})));
-  const std::vector<std::string> keys(answer.keys().begin(), answer.keys().end());
-  return Answer{{{"node", node->name}, {"keys", keys}},
-                Stack({Line("{node} signs with new keys. Its old public keys stay listed."),
-                       Each("keys", Line("{}"))})};
+  return RotatedKeys{node->name, {answer.keys().begin(), answer.keys().end()}};
 }
 
 }  // namespace

@@ -89,7 +89,50 @@ std::string AfterProofText(const std::string& file, const std::string& maker) {
          "\n  kembarctl verify-proof " + ShellWord(file) + " --keys keys.txt\n";
 }
 
-Result<Answer> RunProve(Context* context, const ProveOptions& options) {
+struct WrittenProof {
+  std::string log, path, maker;
+  uint64_t bytes = 0;
+  Digest sha256{};
+  proof::ProofFile file;
+
+  common::Json Json() const {
+    return {{"log", log},
+            {"package", file.package},
+            {"file", path},
+            {"bytes", bytes},
+            {"sha256", ToHex(sha256)},
+            {"made_by", maker},
+            {"records", file.records.size()},
+            {"withheld", file.withheld.size()},
+            {"unsigned", file.unsigned_records},
+            {"unreadable", file.unreadable_records}};
+  }
+  std::string Text() const {
+    std::string text = SayLine(
+        "{file} proves {records} {record|records} of {package:tender}. Its rows can be read in it.",
+        path, file.records.size(), file.package);
+    if (!file.withheld.empty()) {
+      text += SayLine(
+          "It lacks {withheld} records that also concern another package; --with-shared includes "
+          "them.",
+          file.withheld.size());
+    }
+    if (file.unsigned_records != 0) {
+      text += SayLine(
+          "It lacks {unsigned} newer {record|records} that two institutions have not signed.",
+          file.unsigned_records);
+    }
+    if (file.unreadable_records != 0) {
+      text += SayLine(
+          "It may lack records, because {made_by} has lost {unreadable} whose packages are not "
+          "known.",
+          maker, file.unreadable_records);
+    }
+    return text + AfterProofText(path, maker);
+  }
+};
+
+Result<WrittenProof> RunProve(Context* context, const ProveOptions& options) {
   std::error_code absent;
   const std::filesystem::file_status target = std::filesystem::status(options.to, absent);
   if (options.to.empty() || (exists(target) && !is_regular_file(target))) {
@@ -106,31 +149,12 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
   request.set_signed_part(options.signed_part);
   ASSIGN_OR_RETURN(const std::string bytes, FetchProof(context, request));
   ASSIGN_OR_RETURN(const SignedNote note, ParseNote(bytes).Prepend(Msg("the node's answer")));
-  ASSIGN_OR_RETURN(const proof::ProofFile file,
+  ASSIGN_OR_RETURN(proof::ProofFile file,
                    proof::ParseProof(note.text).Prepend(Msg("the node's answer")));
   // It has the package's rows, and these may be secret.
   RETURN_IF_ERROR(WriteFile(options.to, bytes, kPrivateFile));
-  return Answer{
-      {{"log", context->handle.log()},
-       {"package", file.package},
-       {"file", options.to},
-       {"bytes", bytes.size()},
-       {"sha256", ToHex(Sha256({bytes}))},
-       {"made_by", note.signatures.front().name},
-       {"records", file.records.size()},
-       {"withheld", file.withheld.size()},
-       {"unsigned", file.unsigned_records},
-       {"unreadable", file.unreadable_records}},
-      Stack({Line("{file} proves {records} {record|records} of {package:tender}. Its rows can be "
-                  "read in "
-                  "it."),
-             If("withheld", Line("It lacks {withheld} records that also concern another package; "
-                                 "--with-shared includes them.")),
-             If("unsigned", Line("It lacks {unsigned} newer {record|records} that two institutions "
-                                 "have not signed.")),
-             If("unreadable", Line("It may lack records, because {made_by} has lost {unreadable} "
-                                   "whose packages are not known.")),
-             Fixed(AfterProofText(options.to, note.signatures.front().name))})};
+  return WrittenProof{context->handle.log(), options.to,      note.signatures.front().name,
+                      bytes.size(),          Sha256({bytes}), std::move(file)};
 }
 
 Result<Digest> HashOfProvenFile(const std::string& path) {
@@ -146,6 +170,14 @@ Result<Digest> HashOfProvenFile(const std::string& path) {
   }
 }
 
+struct FailedProof {
+  Status why;
+
+  common::Json Json() const { return {{"holds", false}, {"reason", why.message()}}; }
+  static std::string Text() { return ""; }
+  Status Error() const { return why.Prepend(Msg("the proof does not hold")); }
+};
+
 Result<Answer> RunVerifyProof(Context* /*context*/, const VerifyProofOptions& options) {
   if (options.files.size() > 1) return WrongUsage(Msg("give --file only once"), Msg());
   ASSIGN_OR_RETURN(const std::string lines, import::ReadInput(options.keys, kProofKeysBytesMax));
@@ -154,23 +186,14 @@ Result<Answer> RunVerifyProof(Context* /*context*/, const VerifyProofOptions& op
   Result<std::string> bytes = import::ReadInput(options.proof, proof::kProofBytesMax);
   RETURN_IF_ERROR(bytes.status());
   bytes = import::ProofAsWritten(*bytes);
-  const Result<proof::Verified> verified =
-      bytes.ok() ? proof::Verify(*bytes, keys) : bytes.status();
-  if (!verified.ok()) {
-    return Answer{.json = {{"holds", false}, {"reason", verified.status().message()}},
-                  .layout = Fixed(""),
-                  .trouble = verified.status().Prepend(Msg("the proof does not hold"))};
+  Result<proof::Verified> verified = bytes.ok() ? proof::Verify(*bytes, keys) : bytes.status();
+  if (!verified.ok()) return AnswerOf(FailedProof{verified.status()});
+  ProofView view(*std::move(verified));
+  for (const std::string& name : options.files) {
+    ASSIGN_OR_RETURN(const Digest sha256, HashOfProvenFile(name));
+    view.file = {name, sha256, proof::FindContent(view.documents, view.items, sha256)};
   }
-  Answer answer{ProofJson(*verified), ProofText};
-  if (options.files.empty()) return answer;
-  ASSIGN_OR_RETURN(const Digest sha256, HashOfProvenFile(options.files.front()));
-  common::Json file = FileInProof(answer.json, options.files.front(), sha256);
-  if (file["belonged"] == false) {
-    answer.trouble = {Code::kNotFound, Msg("the proof does not show that this file belonged to {}",
-                                           {verified->file->package})};
-  }
-  answer.json["file"] = std::move(file);
-  return answer;
+  return AnswerOf(std::move(view));
 }
 
 }  // namespace

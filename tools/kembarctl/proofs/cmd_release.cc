@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_release.cc — `release order`, `sign`, `cancel` and `list` (docs/more/release.md).
 #include <algorithm>
+#include <climits>
 
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
@@ -12,7 +13,7 @@
 namespace kembar::ctl {
 namespace {
 
-constexpr size_t kErasureRowsShown = 20;
+constexpr int kErasureRowsShown = 20, kAllErasureRows = INT_MAX;
 
 struct ReleaseOptions {
   std::string id, path, older_than;
@@ -58,21 +59,32 @@ common::Json ErasureFilesJson(const v1::ReleaseInfo& erasure) {
   return json;
 }
 
-// Shortens a list for people. The key `more` gets the number of rows that are left out.
-void CutErasureRows(const char* list, const char* more, size_t shown, common::Json* json) {
-  common::Json& all = (*json)[list];
-  const size_t hidden = all.size() - std::min(all.size(), shown);
-  all.erase(all.end() - static_cast<ptrdiff_t>(hidden), all.end());
-  (*json)[more] = hidden;
+// Returns the lines of the first `shown` elements, and then counts the others with `more`.
+template <class List, class Make, class More>
+std::string FirstErasureLines(const List& list, int shown, Make line, More more) {
+  std::string text;
+  for (int i = 0; i < std::min(list.size(), shown); ++i) text += line(list[i]);
+  return list.size() > shown ? text + more(static_cast<uint64_t>(list.size() - shown)) : text;
 }
 
-Layout ErasedFilesLayout() {
-  return Each("files", Line("  {path}: {versions} {version|versions}, {bytes:bytes}"));
+std::string ErasedFilesText(const v1::ReleaseDetails& details, int shown = kAllErasureRows) {
+  const auto line = [](const v1::ReleaseDetails::File& file) {
+    return SayLine("  {path}: {versions} {version|versions}, {bytes:bytes}", file.path(),
+                   file.versions(), file.bytes());
+  };
+  return FirstErasureLines(details.files(), shown, line, [](uint64_t more) {
+    return SayLine("  and {more_files} more {file|files}", more);
+  });
 }
 
-Layout StayingVersionsLayout() {
-  return Each("staying",
-              Line("  NOT released: {versions} {version|versions} of {path}: {why:word}"));
+std::string StayingVersionsText(const v1::ReleaseDetails& details, int shown = kAllErasureRows) {
+  const auto line = [](const v1::ReleaseDetails::Staying& one) {
+    return SayLine("  NOT released: {versions} {version|versions} of {path}: {why:word}",
+                   one.versions(), one.path(), one.why());
+  };
+  return FirstErasureLines(details.staying(), shown, line, [](uint64_t more) {
+    return SayLine("  and {more_staying} more {file|files}", more);
+  });
 }
 
 common::Json ErasureDetailsJson(const v1::ReleaseInfo& erasure) {
@@ -91,57 +103,55 @@ common::Json ErasureDetailsJson(const v1::ReleaseInfo& erasure) {
 }
 
 // A signer may lack the right to read tender codes, but the order has the titles.
-std::string ErasedPackagesText(const common::Json& json) {
+std::string ErasedPackagesText(const v1::ReleaseDetails& details) {
+  if (details.packages().empty()) return SayLine("They have never belonged to a package.");
   std::vector<std::string> keys;
-  for (const common::Json& one : json["packages"])
-    keys.push_back(one["package"].get<std::string>());
+  for (const auto& one : details.packages()) keys.push_back(one.package());
   const PackageLabels labels = LabelSource::Ask(keys);
-  std::string text;
-  for (common::Json one : json["packages"]) {
-    PackageLabel label = LabelIn(labels, one["package"].get<std::string>());
-    label.title = one["title"].get<std::string>();
-    one["tender"] = TenderWithKeyMsg(label);
-    text += Line("- {tender}, last changed at {last_change:time}")(one);
+  std::string text = SayLine(
+      "They have belonged to these packages. A lost bid is also a file that SPSE no longer has, so "
+      "ask the committee first:");
+  for (const auto& one : details.packages()) {
+    PackageLabel label = LabelIn(labels, one.package());
+    label.title = one.title();
+    text += SayLine("- {tender}, last changed at {last_change:time}", TenderWithKeyMsg(label),
+                    common::TimeOrNull(one.last_time_us()));
   }
   return text;
 }
 
 // The person who orders and each signer read this before they confirm. No package is left out, and
 // no file either if the order concerns a package.
-void ShowWhatIsErased(common::Json json) {
-  CutErasureRows("files", "more_files", json["packages"].empty() ? kErasureRowsShown : SIZE_MAX,
-                 &json);
-  CutErasureRows("other_paths", "more_paths", kErasureRowsShown, &json);
-  CutErasureRows("staying", "more_staying", kErasureRowsShown, &json);
-  json["other_paths"] =
-      common::ListOf(json["other_paths"], [](const common::Json& path) -> common::Json {
-        return {{"path", path}};
-      });
-  json["no_package"] = json["packages"].empty();
-  NoteText(Stack(
-      {Line("The order {id} erases these contents for good, and frees {bytes:bytes} at each "
-            "site."),
-       Line("Reason: {reason}"), If("ordered_by", Line("Ordered by: {ordered_by}")),
-       ErasedFilesLayout(), If("more_files", Line("  and {more_files} more {file|files}")),
-       If("no_package", Line("They have never belonged to a package.")),
-       If("packages",
-          Stack(
-              {Line("They have belonged to these packages. A lost bid is also a file that SPSE no "
-                    "longer has, so ask the committee first:"),
-               ErasedPackagesText})),
-       If("other_paths", Stack({Line("{shared_bytes:bytes} of the same content stay, because these "
-                                     "paths have it too:"),
-                                Each("other_paths", Line("  {path}")),
-                                If("more_paths", Line("  and {more_paths} more {file|files}"))})),
-       StayingVersionsLayout(), If("more_staying", Line("  and {more_staying} more {file|files}")),
-       Line("Erasure cannot reach:"),
-       Line("- the path, the size and the SHA-256 of each file, and the rows that name it"),
-       Line("- the locked objects of an archive; begin a new one with a new key, and destroy the "
-            "old key"),
-       Line(
-           "- old exports, restored files, proofs that were given out, and backups of the servers"),
-       Line("- the quarantine, and the files *.damaged and the folder format-1 in a data "
-            "directory")})(json));
+void ShowWhatIsErased(const v1::ReleaseInfo& erasure) {
+  const v1::ReleaseDetails& details = erasure.details();
+  std::string text =
+      SayLine(
+          "The order {id} erases these contents for good, and frees {bytes:bytes} at each site.",
+          erasure.id(), erasure.bytes()) +
+      SayLine("Reason: {reason}", common::OrNull(!erasure.reason().empty(), erasure.reason()));
+  if (!erasure.ordered_by().empty())
+    text += SayLine("Ordered by: {ordered_by}", erasure.ordered_by());
+  text +=
+      ErasedFilesText(details, details.packages().empty() ? kErasureRowsShown : kAllErasureRows) +
+      ErasedPackagesText(details);
+  if (!details.other_paths().empty()) {
+    text +=
+        SayLine("{shared_bytes:bytes} of the same content stay, because these paths have it too:",
+                details.shared_bytes());
+    text += FirstErasureLines(
+        details.other_paths(), kErasureRowsShown,
+        [](const std::string& path) { return SayLine("  {path}", path); },
+        [](uint64_t more) { return SayLine("  and {more_paths} more {file|files}", more); });
+  }
+  NoteText(
+      text + StayingVersionsText(details, kErasureRowsShown) + SayLine("Erasure cannot reach:") +
+      SayLine("- the path, the size and the SHA-256 of each file, and the rows that name it") +
+      SayLine("- the locked objects of an archive; begin a new one with a new key, and destroy the "
+              "old key") +
+      SayLine(
+          "- old exports, restored files, proofs that were given out, and backups of the servers") +
+      SayLine(
+          "- the quarantine, and the files *.damaged and the folder format-1 in a data directory"));
 }
 
 // A bare number means days, because an age that is too short would erase more than was meant.
@@ -159,7 +169,34 @@ Status CheckErasureId(const std::string& id) {
   return {Code::kNotFound, Msg("there is no order {}", {id}), Msg("kembarctl release list")};
 }
 
-Result<Answer> RunReleaseOrder(Context* context, const ReleaseOptions& options) {
+struct OrderedRelease {
+  v1::PlanReleaseResponse plan;
+  std::string log;
+
+  common::Json Json() const {
+    common::Json json = ErasureDetailsJson(plan.release());
+    json["left_over"] = plan.left_over();
+    return json;
+  }
+  std::string Text() const {
+    const std::string& id = plan.release().id();
+    std::string text = SayLine("The order {id} is in the log. Nothing is deleted yet.", id);
+    if (plan.left_over() != 0) {
+      text += SayLine(
+          "{left_over} more {version|versions} did not fit into it. Give another order for "
+          "{it|them}.",
+          plan.left_over());
+    }
+    text += NextText(Say("one person of each site signs on his own server:"));
+    for (const std::string& name : plan.release().unsigned_sites()) {
+      text += "  kembarctl release sign " + id + " --at " + Printable(ShellWord(name)) + " --log " +
+              Printable(ShellWord(log)) + "\n";
+    }
+    return text;
+  }
+};
+
+Result<OrderedRelease> RunReleaseOrder(Context* context, const ReleaseOptions& options) {
   copies::ErasureRequest wish{.path = options.path, .reason = context->selected.reason};
   if (wish.reason.find_first_not_of(" \t") == std::string::npos || !IsUtf8(wish.reason)) {
     return WrongUsage(Msg("contents are released only with a reason"),
@@ -173,24 +210,38 @@ Result<Answer> RunReleaseOrder(Context* context, const ReleaseOptions& options) 
   const client::LogHandle& handle = context->handle;
   ASSIGN_OR_RETURN(const client::NodeView* const site, handle.BestNode());
   ASSIGN_OR_RETURN(const v1::PlanReleaseResponse plan, copies::PreviewErasure(handle, *site, wish));
-  common::Json json = ErasureDetailsJson(plan.release());
-  json["left_over"] = plan.left_over();
-  ShowWhatIsErased(json);
+  ShowWhatIsErased(plan.release());
   RETURN_IF_ERROR(
       context->terminal.Confirm(Msg("Type the name of the log to order this:"), handle.log()));
   RETURN_IF_ERROR(copies::AppendErasureRecord(handle, plan.record()));
-  std::string next = NextText(Say("one person of each site signs on his own server:"));
-  for (const std::string& name : plan.release().unsigned_sites()) {
-    next += "  kembarctl release sign " + plan.release().id() + " --at " +
-            Printable(ShellWord(name)) + " --log " + Printable(ShellWord(handle.log())) + "\n";
-  }
-  return Answer{json, Stack({Line("The order {id} is in the log. Nothing is deleted yet."),
-                             If("left_over", Line("{left_over} more {version|versions} did not fit "
-                                                  "into it. Give another order for {it|them}.")),
-                             Fixed(next)})};
+  return OrderedRelease{plan, handle.log()};
 }
 
-Result<Answer> RunReleaseSign(Context* context, const ReleaseOptions& options) {
+struct SignedRelease {
+  v1::ReleaseInfo erasure;
+  std::string site;
+  int64_t wait_s = 0;
+  std::vector<std::string> unsigned_sites = {};
+
+  common::Json Json() const {
+    common::Json json = ErasureDetailsJson(erasure);
+    json.update({{"site", site}, {"wait_s", wait_s}, {"unsigned", unsigned_sites}});
+    return json;
+  }
+  std::string Text() const {
+    std::string text = SayLine("{site} has agreed to the order {id}.", site, erasure.id());
+    if (!unsigned_sites.empty())
+      text += SayLine("These sites have not signed yet: {unsigned}", unsigned_sites);
+    text +=
+        Say("When all have signed, {} waits {} of its running time, and then deletes the contents.",
+            {site, DurationMsg(wait_s * 1'000)});
+    return text + "\n" +
+           SayLine("Until then, one person of any site can stop it: kembarctl release cancel {id}",
+                   erasure.id());
+  }
+};
+
+Result<SignedRelease> RunReleaseSign(Context* context, const ReleaseOptions& options) {
   RETURN_IF_ERROR(CheckErasureId(options.id));
   const std::string at =
       context->selected.at.empty() ? context->globals.here : context->selected.at;
@@ -200,68 +251,91 @@ Result<Answer> RunReleaseSign(Context* context, const ReleaseOptions& options) {
   const client::NodeView site = *found;  // an append may refresh the cluster
   ASSIGN_OR_RETURN(const v1::ListReleasesResponse before,
                    copies::FetchErasureDetails(handle, site, options.id));
-  ShowWhatIsErased(ErasureDetailsJson(before.releases(0)));
+  ShowWhatIsErased(before.releases(0));
   RETURN_IF_ERROR(context->terminal.Confirm(
       Msg("Type the id {} to agree for {}:", {options.id, site.name}), options.id));
   RETURN_IF_ERROR(copies::SignErasureOrder(handle, site, before.releases(0)));
   ASSIGN_OR_RETURN(const v1::ListReleasesResponse after,
                    copies::FetchErasureDetails(handle, site, options.id));
-  common::Json json = ErasureDetailsJson(after.releases(0));
-  json["site"] = site.name;
-  json["wait_s"] = after.wait_s();
-  json["unsigned"] = common::Json::array();
-  for (const std::string& name : after.releases(0).unsigned_sites()) {
-    if (name != site.name) json["unsigned"].push_back(name);
+  SignedRelease result{after.releases(0), site.name, after.wait_s()};
+  for (const std::string& name : result.erasure.unsigned_sites()) {
+    if (name != site.name) result.unsigned_sites.push_back(name);
   }
-  const std::string wait =
-      Say("When all have signed, {} waits {} of its running time, and then deletes the contents.",
-          {site.name, DurationMsg(after.wait_s() * 1'000)});
-  return Answer{
-      json,
-      Stack(
-          {Line("{site} has agreed to the order {id}."),
-           If("unsigned", Line("These sites have not signed yet: {unsigned}")), Fixed(wait + "\n"),
-           Line("Until then, one person of any site can stop it: kembarctl release cancel {id}")})};
+  return result;
 }
 
-Result<Answer> RunReleaseCancel(Context* context, const ReleaseOptions& options) {
+struct CancelledRelease {
+  std::string id;
+  copies::CancelledErasure cancelled;
+
+  common::Json Json() const {
+    return {{"id", id}, {"state", "cancelled"}, {"sites", cancelled.sites}};
+  }
+  std::string Text() const {
+    return SayLine("The order {id} is cancelled. The contents stay at {sites}.", id,
+                   cancelled.sites);
+  }
+  Status Error() const { return cancelled.error; }
+};
+
+Result<CancelledRelease> RunReleaseCancel(Context* context, const ReleaseOptions& options) {
   RETURN_IF_ERROR(CheckErasureId(options.id));
   ASSIGN_OR_RETURN(const copies::CancelledErasure cancelled,
                    copies::CancelErasureOrder(context->handle, options.id,
                                               ReadableText(context->selected.reason)));
-  return Answer{{{"id", options.id}, {"state", "cancelled"}, {"sites", cancelled.sites}},
-                Line("The order {id} is cancelled. The contents stay at {sites}."),
-                kExitOk,
-                cancelled.trouble};
+  return CancelledRelease{options.id, cancelled};
 }
 
-Result<Answer> RunReleaseList(Context* context) {
-  ASSIGN_OR_RETURN(const auto answers, copies::AskForErasures(context->handle));
-  const common::Json json =
-      common::ListOf(copies::JoinErasures(answers), [](const copies::ErasureAtSites& erasure) {
-        common::Json one = ErasureFilesJson(erasure.all);
-        one["sites"] = common::ListOf(erasure.sites, [](const auto& site) -> common::Json {
-          const v1::ReleaseInfo& there = site.second;
-          const bool waits = there.state() == v1::RELEASE_STATE_WAITING;
-          return {{"name", site.first},
-                  {"state", ErasureStateMsg(there.state())},
-                  {"wait_left_s", common::OrNull(waits, there.wait_left_s())},
-                  {"wait_left", common::OrNull(waits && there.wait_left_s() > 0,
-                                               DurationMsg(there.wait_left_s() * 1'000))},
-                  {"why", common::OrNull(!there.why().empty(), there.why())}};
-        });
-        return one;
+// How long the site still waits before it deletes; nothing: it does not wait.
+std::optional<Msg> ErasureWaitLeft(const v1::ReleaseInfo& there) {
+  if (there.state() != v1::RELEASE_STATE_WAITING || there.wait_left_s() <= 0) return {};
+  return DurationMsg(there.wait_left_s() * 1'000);
+}
+
+struct ReleaseList {
+  std::vector<copies::ErasureAtSites> erasures;
+
+  common::Json Json() const {
+    return common::ListOf(erasures, [](const copies::ErasureAtSites& erasure) {
+      common::Json one = ErasureFilesJson(erasure.all);
+      one["sites"] = common::ListOf(erasure.sites, [](const auto& site) -> common::Json {
+        const v1::ReleaseInfo& there = site.second;
+        const bool waits = there.state() == v1::RELEASE_STATE_WAITING;
+        return {{"name", site.first},
+                {"state", ErasureStateMsg(there.state())},
+                {"wait_left_s", common::OrNull(waits, there.wait_left_s())},
+                {"wait_left", common::OrNull(ErasureWaitLeft(there))},
+                {"why", common::OrNull(!there.why().empty(), there.why())}};
       });
-  if (json.empty()) return Answer{json, Line("No release has been ordered in this log.")};
-  const Layout site =
-      Stack({Line("  {name}: {state}"), If("wait_left", Line("    It waits {wait_left} more.")),
-             If("why", Line("    {why:word}"))});
-  return Answer{json, Each("", Stack({Line("Order {id}: {state}, {bytes:bytes}"),
-                                      If("reason", Line("  Reason: {reason}")), ErasedFilesLayout(),
-                                      StayingVersionsLayout(),
-                                      Each("signatures", Line("  Signed at {site} by {person}")),
-                                      If("cancelled_by", Line("  Cancelled by {cancelled_by}")),
-                                      Each("sites", site)}))};
+      return one;
+    });
+  }
+  std::string Text() const {
+    if (erasures.empty()) return SayLine("No release has been ordered in this log.");
+    std::string text;
+    for (const auto& [all, sites] : erasures) {
+      text += SayLine("Order {id}: {state}, {bytes:bytes}", all.id(), ErasureStateMsg(all.state()),
+                      all.bytes());
+      if (!all.reason().empty()) text += SayLine("  Reason: {reason}", all.reason());
+      text += ErasedFilesText(all.details()) + StayingVersionsText(all.details());
+      for (const auto& one : all.signed_by())
+        text += SayLine("  Signed at {site} by {person}", one.site(), one.person());
+      if (!all.cancelled_by().empty())
+        text += SayLine("  Cancelled by {cancelled_by}", all.cancelled_by());
+      for (const auto& [name, there] : sites) {
+        text += SayLine("  {name}: {state}", name, ErasureStateMsg(there.state()));
+        if (const auto left = ErasureWaitLeft(there))
+          text += SayLine("    It waits {wait_left} more.", *left);
+        if (!there.why().empty()) text += SayLine("    {why:word}", there.why());
+      }
+    }
+    return text;
+  }
+};
+
+Result<ReleaseList> RunReleaseList(Context* context) {
+  ASSIGN_OR_RETURN(const auto answers, copies::AskForErasures(context->handle));
+  return ReleaseList{copies::JoinErasures(answers)};
 }
 
 }  // namespace

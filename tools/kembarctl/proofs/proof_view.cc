@@ -2,14 +2,11 @@
 #include "tools/kembarctl/proofs/proof_view.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
 #include "replicator/base/bytes.h"
 #include "replicator/log/record_time.h"
-#include "replicator/proof/story.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/kembarctl/terminal/format.h"
@@ -17,13 +14,18 @@
 namespace kembar::ctl {
 namespace {
 
+using proof::FileStory, proof::FileVersion, proof::Verified;
+
 // These have the order of their enums in story.h and links.h.
 constexpr const char* kProofWays[] = {"own", "row", "attachment"};
 constexpr const char* kProofEnds[] = {"", "replaced", "deleted", "withheld"};
 constexpr const char* kProofStates[] = {"present", "deleted", "detached", "missing", "withheld"};
 
-common::Json ProvenErasureJson(const proof::Verified& verified,
-                               const proof::Verified::Erasure* found) {
+std::string ProvenPath(const std::string& item) {
+  return item.substr(std::size(kDocumentPrefix) - 1);
+}
+
+common::Json ProvenErasureJson(const Verified& verified, const Verified::Erasure* found) {
   if (found == nullptr) return nullptr;
   const ErasureEntry* const erasure = &found->entry;
   return {{"order", erasure->id},
@@ -36,9 +38,9 @@ common::Json ProvenErasureJson(const proof::Verified& verified,
            })}};
 }
 
-common::Json ProvenVersionJson(const proof::Verified& verified, const proof::FileVersion& version) {
+common::Json ProvenVersionJson(const Verified& verified, const FileVersion& version) {
   const bool belongs = version.belongs_from != 0;
-  const bool ended = version.end != proof::FileVersion::End::kNone;
+  const bool ended = version.end != FileVersion::End::kNone;
   const Document& document = version.document;
   return {{"sha256", ToHex(document.sha256)},
           {"size", document.size},
@@ -55,11 +57,11 @@ common::Json ProvenVersionJson(const proof::Verified& verified, const proof::Fil
           {"released", ProvenErasureJson(verified, verified.ErasureOf(version.last_index))}};
 }
 
-common::Json ProvenDocumentJson(const proof::Verified& verified, const proof::FileStory& story) {
-  const auto version = [&verified](const proof::FileVersion& one) {
+common::Json ProvenDocumentJson(const Verified& verified, const FileStory& story) {
+  const auto version = [&verified](const FileVersion& one) {
     return ProvenVersionJson(verified, one);
   };
-  return {{"path", story.item.substr(std::size(kDocumentPrefix) - 1)},
+  return {{"path", ProvenPath(story.item)},
           {"state", kProofStates[static_cast<size_t>(story.state)]},
           {"state_time", common::TimeOrNull(verified.AppendedUs(story.state_index))},
           {"replaced", story.replaced},
@@ -81,13 +83,8 @@ common::Json ProvenCheckpointJson(const proof::HeldCheckpoint& one) {
           {"signatures", std::move(signatures)}};
 }
 
-// Adds the package's title, and its items that are no documents, each with all its versions.
-void AddProvenItems(const proof::Verified& verified, common::Json* json) {
-  std::map<std::string_view, common::Json> versions;
-  for (const RecordView& record : verified.entries) {
-    if (record.package != verified.file->package) continue;
-    if (!record.title.empty()) (*json)["title"] = std::string(record.title);
-    if (IsDocument(record.item)) continue;
+common::Json ProvenItemJson(const Verified& verified, const proof::ItemStory& story) {
+  const auto version = [&verified](const RecordView& record) {
     common::Json one = {{"index", record.index},
                         {"time", JsonTime(RecordTime(record))},
                         {"held", JsonTime(verified.HeldUs(record.index))},
@@ -95,25 +92,41 @@ void AddProvenItems(const proof::Verified& verified, common::Json* json) {
                         {"source", std::string(record.source)},
                         {"sha256", ToHex(Sha256({record.payload}))}};
     common::SetPayload(std::string(record.payload), &one);
-    versions[record.item].push_back(std::move(one));
-  }
-  common::Json items = common::Json::array();
-  for (auto& entry : versions) {
-    const common::Json& all = entry.second;
-    const bool changed = std::any_of(all.begin(), all.end(), [&all](const common::Json& one) {
-      return one["deleted"] == true || one["sha256"] != all.front()["sha256"];
-    });
-    items.push_back({{"item", std::string(entry.first)},
-                     {"changed", changed},
-                     {"versions", std::move(entry.second)}});
-  }
-  (*json)["items"] = std::move(items);
+    return one;
+  };
+  return {{"item", std::string(story.versions.front().item)},
+          {"changed", story.changed},
+          {"versions", common::ListOf(story.versions, version)}};
 }
 
-// An auditor files this text, so each time has its date.
-std::string ProofTimestamp(const common::Json& time) {
-  const Result<int64_t> us = ParseTime(time.is_string() ? time.get<std::string>() : "");
-  return us.ok() ? TimestampText(*us, 0, ReaderLanguage()) : "?";
+common::Json CheckedFileJson(const Verified& verified, const CheckedFile& file) {
+  const auto match = [&verified](const proof::ContentMatch& one) -> common::Json {
+    const bool document = IsDocument(one.item);
+    return {{"path", document ? common::Json(ProvenPath(one.item)) : common::Json()},
+            {"item", common::OrNull(!document, one.item)},
+            {"version", one.version},
+            {"versions", one.versions},
+            {"in_package",
+             common::OrNull(one.belongs_from != 0, JsonTime(verified.HeldUs(one.belongs_from)))},
+            {"changed", one.changed}};
+  };
+  return {{"name", file.name},
+          {"sha256", ToHex(file.sha256)},
+          {"belonged", file.Belonged()},
+          {"matches", common::ListOf(file.matches, match)}};
+}
+
+int64_t ProofMadeUs(const Verified& verified) {
+  return static_cast<int64_t>(verified.file->made_s) * 1'000'000;
+}
+
+// An auditor files this text, so each time has its date. A record may state any number as a time,
+// and one that RFC 3339 cannot express is shown as "?".
+std::string ProofTimestamp(int64_t time_us) {
+  return ParseTime(JsonTime(time_us)).ok() ? TimestampText(time_us, 0, ReaderLanguage()) : "?";
+}
+std::string ProofTimestampOrUnknown(int64_t time_us) {
+  return time_us == 0 ? "?" : ProofTimestamp(time_us);
 }
 
 std::string ProofLine(size_t indent, MsgPattern pattern,
@@ -122,73 +135,78 @@ std::string ProofLine(size_t indent, MsgPattern pattern,
          "\n";
 }
 
-std::string ProvenErasureText(const common::Json& erasure) {
-  if (erasure.is_null()) return {};
+std::string ProvenErasureText(const Verified& verified, const Verified::Erasure* found) {
+  if (found == nullptr) return {};
+  const ErasureEntry& erasure = found->entry;
   std::string text = ProofLine(
       4,
-      erasure["proven"] == false
+      !found->proven
           ? MsgPattern("ATTENTION: the order {} of {} deletes this content, but these keys do "
                        "not show that two institutions have signed it.")
-      : erasure["done"] == true
+      : erasure.Gone()
           ? MsgPattern("RELEASED by the order {} of {}. The content is gone, but its SHA-256 "
                        "still proves a copy.")
           : MsgPattern("All sites have agreed to delete this content, by the order {} of {}."),
-      {erasure["order"], ProofTimestamp(erasure["ordered"])});
-  text += ProofLine(6, MsgPattern("Reason: {}"), {erasure["reason"]});
-  for (const common::Json& one : erasure["signed_by"]) {
-    text += ProofLine(6, MsgPattern("Signed at {} by {}"), {one["site"], one["person"]});
+      {erasure.id, ProofTimestampOrUnknown(verified.HeldUs(erasure.ordered.index))});
+  text += ProofLine(6, MsgPattern("Reason: {}"), {erasure.order.reason});
+  for (const auto& [site, signature] : erasure.signatures) {
+    text += ProofLine(6, MsgPattern("Signed at {} by {}"), {site, signature.person});
   }
   return text;
 }
 
-std::string ProvenVersionText(const common::Json& version, size_t number) {
-  std::string text = ProofLine(2, MsgPattern("Version {}, {}, received {}"),
-                               {FormatCount(number), BytesText(version["size"], ReaderLanguage()),
-                                ProofTimestamp(version["received"])});
-  text += "    SHA-256 " + version["sha256"].get<std::string>() + "\n";
-  text += ProofLine(4, MsgPattern("Both held it on {}."), {ProofTimestamp(version["held"])});
-  if (version["in_package"].is_null()) {
+std::string ProvenVersionText(const Verified& verified, const FileVersion& version, size_t number) {
+  const Document& document = version.document;
+  const int64_t held_us = verified.HeldUs(version.index);
+  std::string text =
+      ProofLine(2, MsgPattern("Version {}, {}, received {}"),
+                {FormatCount(number), BytesText(document.size, ReaderLanguage()),
+                 ProofTimestamp(document.ReceivedUs(verified.AppendedUs(version.index)))});
+  text += "    SHA-256 " + ToHex(document.sha256) + "\n";
+  text += ProofLine(4, MsgPattern("Both held it on {}."), {ProofTimestamp(held_us)});
+  if (version.belongs_from == 0) {
     text += ProofLine(4, MsgPattern("Nothing shows that this version belonged to the package."));
-  } else if (version["in_package"] != version["held"]) {
+  } else if (verified.HeldUs(version.belongs_from) != held_us) {
     text += ProofLine(4, MsgPattern("Both held it as a part of the package on {}."),
-                      {ProofTimestamp(version["in_package"])});
+                      {ProofTimestamp(verified.HeldUs(version.belongs_from))});
   }
-  if (version["row"].is_string())
-    text += ProofLine(4, MsgPattern("It is the file of {}."), {version["row"]});
-  if (version["unfinished"] == true)
-    text += ProofLine(4, MsgPattern("It was still being written."));
-  if (version["contradicted"] == true) {
+  if (!version.row.empty())
+    text += ProofLine(4, MsgPattern("It is the file of {}."), {version.row});
+  if (document.open) text += ProofLine(4, MsgPattern("It was still being written."));
+  if (version.contradicted) {
     text += ProofLine(4, MsgPattern("DIFFERENT: the application has stated another size or hash."));
   }
-  const std::string ended = ProofTimestamp(version["end_time"]);
-  if (version["end"] == "replaced") text += ProofLine(4, MsgPattern("REPLACED on {}."), {ended});
-  if (version["end"] == "deleted") text += ProofLine(4, MsgPattern("DELETED on {}."), {ended});
-  return text + ProvenErasureText(version["released"]);
+  const std::string ended = ProofTimestampOrUnknown(verified.AppendedUs(version.end_index));
+  if (version.end == FileVersion::End::kReplaced)
+    text += ProofLine(4, MsgPattern("REPLACED on {}."), {ended});
+  if (version.end == FileVersion::End::kDeleted)
+    text += ProofLine(4, MsgPattern("DELETED on {}."), {ended});
+  return text + ProvenErasureText(verified, verified.ErasureOf(version.last_index));
 }
 
-std::string ProvenDocumentText(const common::Json& document) {
-  std::string text = "\n" + Printable(PercentToBytes(document["path"].get<std::string>())) + "\n";
+std::string ProvenDocumentText(const Verified& verified, const FileStory& document) {
+  std::string text = "\n" + Printable(PercentToBytes(ProvenPath(document.item))) + "\n";
   size_t number = 0;
-  for (const common::Json& version : document["versions"])
-    text += ProvenVersionText(version, ++number);
-  if (document["state"] == "detached") {
-    text += document["state_time"].is_null()
-                ? ProofLine(2, MsgPattern("TAKEN OUT of the package."))
-                : ProofLine(2, MsgPattern("TAKEN OUT of the package on {}."),
-                            {ProofTimestamp(document["state_time"])});
+  for (const FileVersion& version : document.versions)
+    text += ProvenVersionText(verified, version, ++number);
+  if (document.state == FileStory::State::kDetached) {
+    const int64_t since_us = verified.AppendedUs(document.state_index);
+    text += since_us == 0 ? ProofLine(2, MsgPattern("TAKEN OUT of the package."))
+                          : ProofLine(2, MsgPattern("TAKEN OUT of the package on {}."),
+                                      {ProofTimestamp(since_us)});
   }
-  if (document["state"] == "missing")
+  if (document.state == FileStory::State::kMissing)
     text += ProofLine(2, MsgPattern("MISSING: the log lacks this file."));
-  if (document["withheld"] != 0) {
+  if (document.withheld != 0) {
     text += ProofLine(2, MsgPattern("WITHHELD: some of its records concern another package."));
   }
   return text;
 }
 
-std::string FileInProofText(const common::Json& file) {
-  const std::string name = file["name"];
-  if (file["belonged"] == false) {
-    return file["matches"].empty()
+std::string CheckedFileText(const Verified& verified, const CheckedFile& file) {
+  const std::string& name = file.name;
+  if (!file.Belonged()) {
+    return file.matches.empty()
                ? ProofLine(0,
                            MsgPattern("NOT PROVEN: the proof has no file with the content of {}."),
                            {name})
@@ -197,15 +215,15 @@ std::string FileInProofText(const common::Json& file) {
                            {name});
   }
   std::string text;
-  for (const common::Json& match : file["matches"]) {
-    if (match["in_package"].is_null()) continue;
+  for (const proof::ContentMatch& match : file.matches) {
+    if (match.belongs_from == 0) continue;
     const std::vector<std::string> values = {
-        name, FormatCount(match["version"]), FormatCount(match["versions"]),
-        PercentToBytes(match[match["path"].is_null() ? "item" : "path"].get<std::string>()),
-        ProofTimestamp(match["in_package"])};
+        name, FormatCount(match.version), FormatCount(match.versions),
+        PercentToBytes(IsDocument(match.item) ? ProvenPath(match.item) : match.item),
+        ProofTimestamp(verified.HeldUs(match.belongs_from))};
     text += ProofLine(0, MsgPattern("Proven: {} is version {} of {} of {}. Both held it on {}."),
                       values);
-    if (match["changed"] == true) {
+    if (match.changed) {
       text += ProofLine(
           0, MsgPattern("ATTENTION: that document did not stay the same. Read its versions."));
     }
@@ -213,45 +231,40 @@ std::string FileInProofText(const common::Json& file) {
   return text;
 }
 
-bool HasNotStayed(const common::Json& document) {
-  return document["replaced"] == true || document["state"] != "present";
-}
-
-std::string ProofSummaryText(const common::Json& proof) {
-  const auto count = [&proof](const char* list, const char* key, const common::Json& value) {
-    const auto has = [&](const common::Json& one) { return one[key] == value; };
-    return FormatCount(
-        static_cast<uint64_t>(std::count_if(proof[list].begin(), proof[list].end(), has)));
+std::string ProofSummaryText(const ProofView& view) {
+  using enum FileStory::State;
+  const Verified& verified = view.verified;
+  const auto count = [](const auto& stories, auto member, auto value) {
+    return FormatCount(static_cast<uint64_t>(std::ranges::count(stories, value, member)));
   };
+  const auto in_state = [&](auto state) { return count(view.documents, &FileStory::state, state); };
   std::string signers;
-  for (const common::Json& name : proof["signers"]) {
-    signers += (signers.empty() ? "" : ", ") + name.get<std::string>();
-  }
+  for (const std::string& name : view.signers) signers += (signers.empty() ? "" : ", ") + name;
   std::string text =
       ProofLine(0, MsgPattern("The proof holds. It is about the package {} in the log {}."),
-                {proof["package"], proof["log"]});
-  if (proof["title"].is_string()) text += Printable(proof["title"].get<std::string>()) + "\n";
+                {verified.file->package, verified.origin.log});
+  if (!view.title.empty()) text += Printable(view.title) + "\n";
   text += ProofLine(0, MsgPattern("Signed by: {}"), {signers});
   text += ProofLine(0, MsgPattern("Made by {} on {}."),
-                    {proof["made_by"], ProofTimestamp(proof["made"])});
+                    {verified.maker.name, ProofTimestamp(ProofMadeUs(verified))});
   text += ProofLine(
       0, MsgPattern("Documents: {}. Replaced: {}. Deleted: {}. Taken out: {}. Missing: {}."),
-      {FormatCount(proof["documents"].size()), count("documents", "replaced", true),
-       count("documents", "state", "deleted"), count("documents", "state", "detached"),
-       count("documents", "state", "missing")});
+      {FormatCount(view.documents.size()), count(view.documents, &FileStory::replaced, true),
+       in_state(kDeleted), in_state(kDetached), in_state(kMissing)});
   return text + ProofLine(0, MsgPattern("Rows and other items: {}. Changed or deleted: {}."),
-                          {FormatCount(proof["items"].size()), count("items", "changed", true)});
+                          {FormatCount(view.items.size()),
+                           count(view.items, &proof::ItemStory::changed, true)});
 }
 
-std::string ChangedItemsText(const common::Json& items) {
+std::string ChangedItemsText(const std::vector<proof::ItemStory>& items) {
   std::string text;
-  for (const common::Json& item : items) {
-    if (item["changed"] == false) continue;
-    const common::Json& last = item["versions"].back();
+  for (const proof::ItemStory& item : items) {
+    if (!item.changed) continue;
+    const RecordView& last = item.versions.back();
     text += ProofLine(2,
-                      last["deleted"] == true ? MsgPattern("{} was deleted on {}.")
-                                              : MsgPattern("{} last changed on {}."),
-                      {item["item"], ProofTimestamp(last["time"])});
+                      last.kind == RecordKind::kDelete ? MsgPattern("{} was deleted on {}.")
+                                                       : MsgPattern("{} last changed on {}."),
+                      {std::string(last.item), ProofTimestamp(RecordTime(last))});
   }
   if (text.empty()) return text;
   return "\n" +
@@ -259,7 +272,9 @@ std::string ChangedItemsText(const common::Json& items) {
          text;
 }
 
-std::string ProofLimitsText(const common::Json& proof) {
+std::string ProofLimitsText(const ProofView& view) {
+  const Verified& verified = view.verified;
+  const proof::ProofFile& file = *verified.file;
   std::string text = "\n" + ProofLine(0, MsgPattern("What this proof does not show:"));
   const auto add = [&text](MsgPattern pattern, const std::vector<std::string>& values = {}) {
     text += "- " + ProofLine(0, pattern, values);
@@ -267,107 +282,97 @@ std::string ProofLimitsText(const common::Json& proof) {
   add(MsgPattern(
           "That nothing was left out. Only {} vouches for that. Ask the other site for a proof, "
           "too."),
-      {proof["made_by"]});
+      {verified.maker.name});
   add(MsgPattern("What happened after {}, or before Kembar received a file."),
-      {ProofTimestamp(proof["until"])});
+      {ProofTimestamp(verified.checkpoints.back().held_us)});
   add(MsgPattern("That the sites still have the files. They have signed the SHA-256 of each."));
-  if (proof["institutions"] == false) {
+  if (!view.institutions) {
     add(MsgPattern("That the sites belong to two institutions. Their keys name none."));
   }
-  if (proof["unsigned"] != 0) {
+  if (file.unsigned_records != 0) {
     add(MsgPattern("{} newer {record|records} of this package. Two institutions had not signed "
                    "{it|them}."),
-        {FormatCount(proof["unsigned"])});
+        {FormatCount(file.unsigned_records)});
   }
-  if (proof["withheld"] != 0) {
+  if (!file.withheld.empty()) {
     add(MsgPattern(
             "{} records that also concern another package. `prove --with-shared` includes them."),
-        {FormatCount(proof["withheld"])});
+        {FormatCount(file.withheld.size())});
   }
-  if (proof["unreadable"] != 0) {
+  if (file.unreadable_records != 0) {
     add(MsgPattern(
             "{} {record|records} that the maker's disk has lost. {It|They} may belong to any "
             "package."),
-        {FormatCount(proof["unreadable"])});
+        {FormatCount(file.unreadable_records)});
   }
-  if (!proof["clock_jumps"].empty()) {
+  if (const size_t jumps = verified.ClockJumps().size(); jumps != 0) {
     add(MsgPattern(
             "The exact time of {} {record|records}, because the clock of the primary has jumped. "
             "Rely on the times when both institutions held them."),
-        {FormatCount(proof["clock_jumps"].size())});
+        {FormatCount(jumps)});
   }
-  if (proof["after_loss"] == true)
+  if (verified.origin.loss_epoch != 0)
     add(MsgPattern("The records that an operator has once given up as lost."));
   return text;
 }
 
 }  // namespace
 
-common::Json ProofJson(const proof::Verified& verified) {
-  const proof::ProofFile& file = *verified.file;
-  std::set<std::string> signers;
-  bool institutions = true;
+bool CheckedFile::Belonged() const {
+  return std::ranges::any_of(matches, [](const auto& one) { return one.belongs_from != 0; });
+}
+
+ProofView::ProofView(Verified holding)
+    : verified(std::move(holding)),
+      documents(proof::FileStories(verified.file->package, verified.entries)),
+      items(proof::ItemStories(verified.file->package, verified.entries)) {
+  for (const RecordView& record : verified.entries) {
+    if (record.package == verified.file->package && !record.title.empty()) title = record.title;
+  }
   for (const proof::HeldCheckpoint& checkpoint : verified.checkpoints) {
     for (const GoodSignature& signature : checkpoint.signatures) {
       signers.insert(signature.key.name);
       institutions = institutions && !signature.key.Institution().empty();
     }
   }
-  const auto document = [&verified](const proof::FileStory& story) {
-    return ProvenDocumentJson(verified, story);
-  };
-  common::Json json = {
-      {"holds", true},
-      {"log", verified.origin.log},
-      {"log_uuid", verified.origin.log_uuid},
-      {"package", file.package},
-      {"title", nullptr},
-      {"made", JsonTime(static_cast<int64_t>(file.made_s) * 1'000'000)},
-      {"made_by", verified.maker.name},
-      {"signers", signers},
-      {"institutions", institutions},
-      {"until", JsonTime(verified.checkpoints.back().held_us)},
-      {"unsigned", file.unsigned_records},
-      {"unreadable", file.unreadable_records},
-      {"withheld", file.withheld.size()},
-      {"clock_jumps", verified.ClockJumps()},
-      {"after_loss", verified.origin.loss_epoch != 0},
-      {"checkpoints", common::ListOf(verified.checkpoints, ProvenCheckpointJson)},
-      {"documents", common::ListOf(proof::FileStories(file.package, verified.entries), document)}};
-  AddProvenItems(verified, &json);
+}
+
+common::Json ProofView::Json() const {
+  const auto document = [this](const FileStory& one) { return ProvenDocumentJson(verified, one); };
+  const auto item = [this](const proof::ItemStory& one) { return ProvenItemJson(verified, one); };
+  common::Json json = {{"holds", true},
+                       {"log", verified.origin.log},
+                       {"log_uuid", verified.origin.log_uuid},
+                       {"package", verified.file->package},
+                       {"title", common::OrNull(!title.empty(), title)},
+                       {"made", JsonTime(ProofMadeUs(verified))},
+                       {"made_by", verified.maker.name},
+                       {"signers", signers},
+                       {"institutions", institutions},
+                       {"until", JsonTime(verified.checkpoints.back().held_us)},
+                       {"unsigned", verified.file->unsigned_records},
+                       {"unreadable", verified.file->unreadable_records},
+                       {"withheld", verified.file->withheld.size()},
+                       {"clock_jumps", verified.ClockJumps()},
+                       {"after_loss", verified.origin.loss_epoch != 0},
+                       {"checkpoints", common::ListOf(verified.checkpoints, ProvenCheckpointJson)},
+                       {"documents", common::ListOf(documents, document)},
+                       {"items", common::ListOf(items, item)}};
+  if (file) json["file"] = CheckedFileJson(verified, *file);
   return json;
 }
 
-common::Json FileInProof(const common::Json& proof, const std::string& name, const Digest& sha256) {
-  const std::string hash = ToHex(sha256);
-  common::Json matches = common::Json::array();
-  bool belonged = false;
-  // `append --file` makes a file the payload of an item.
-  for (const bool document : {true, false}) {
-    for (const common::Json& one : proof[document ? "documents" : "items"]) {
-      size_t number = 0;
-      for (const common::Json& version : one["versions"]) {
-        ++number;
-        if (version["sha256"] != hash || (!document && version["deleted"] == true)) continue;
-        const common::Json& in_package = version[document ? "in_package" : "held"];
-        belonged = belonged || !in_package.is_null();
-        matches.push_back({{"path", document ? one["path"] : common::Json()},
-                           {"item", document ? common::Json() : one["item"]},
-                           {"version", number},
-                           {"versions", one["versions"].size()},
-                           {"in_package", in_package},
-                           {"changed", document ? HasNotStayed(one) : one["changed"] == true}});
-      }
-    }
-  }
-  return {{"name", name}, {"sha256", hash}, {"belonged", belonged}, {"matches", matches}};
+std::string ProofView::Text() const {
+  std::string text =
+      (file ? CheckedFileText(verified, *file) + "\n" : "") + ProofSummaryText(*this);
+  for (const FileStory& document : documents) text += ProvenDocumentText(verified, document);
+  return text + ChangedItemsText(items) + ProofLimitsText(*this);
 }
 
-std::string ProofText(const common::Json& proof) {
-  std::string text = proof.contains("file") ? FileInProofText(proof["file"]) + "\n" : "";
-  text += ProofSummaryText(proof);
-  for (const common::Json& document : proof["documents"]) text += ProvenDocumentText(document);
-  return text + ChangedItemsText(proof["items"]) + ProofLimitsText(proof);
+Status ProofView::Error() const {
+  if (!file || file->Belonged()) return {};
+  return {Code::kNotFound,
+          Msg("the proof does not show that this file belonged to {}", {verified.file->package})};
 }
 
 }  // namespace kembar::ctl

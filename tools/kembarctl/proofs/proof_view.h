@@ -4,18 +4,41 @@
 // Thread-safety: as in format.h.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "replicator/base/digest.h"
+#include "replicator/proof/story.h"
 #include "replicator/proof/verify.h"
-#include "tools/kembarctl/terminal/layout.h"
+#include "tools/common/json/json.h"
 
 namespace kembar::ctl {
 
-common::Json ProofJson(const proof::Verified& verified);
-// Returns the "file" of the answer: where `proof`, a result of ProofJson, has this content.
-common::Json FileInProof(const common::Json& proof, const std::string& name, const Digest& sha256);
-// Takes the result of ProofJson, with or without "file".
-std::string ProofText(const common::Json& proof);
+// The file that --file names, and the versions in the proof that have its content.
+struct CheckedFile {
+  std::string name;
+  Digest sha256{};
+  std::vector<proof::ContentMatch> matches;
+
+  bool Belonged() const;
+};
+
+struct ProofView {
+  explicit ProofView(proof::Verified holding);
+
+  proof::Verified verified;
+  std::vector<proof::FileStory> documents;
+  std::vector<proof::ItemStory> items;  // they point into verified.file
+  std::string title;
+  std::set<std::string> signers;
+  bool institutions = true;  // the key of each signer names an institution
+  std::optional<CheckedFile> file;
+
+  common::Json Json() const;
+  std::string Text() const;
+  Status Error() const;
+};
 
 }  // namespace kembar::ctl

@@ -170,5 +170,33 @@ TEST_F(ProofStoryTest, TakesNoRecordOfAnotherPackageAsItsOwn) {
   EXPECT_TRUE(FileStories(kOurs, verified->entries).empty());
 }
 
+TEST(ProofItemStories, FindAContentInEachVersionThatIsNoDeletion) {
+  std::vector<RecordView> entries;
+  const auto add = [&entries](const char* package, const char* item, const char* payload,
+                              RecordKind kind = RecordKind::kPut) {
+    RecordView& record = entries.emplace_back();
+    record.index = entries.size();
+    record.kind = kind;
+    record.package = package;
+    record.item = item;
+    record.payload = payload;
+  };
+  add("ours", "row/same", "1");
+  add("ours", "row/same", "1");
+  add("theirs", "row/same", "2");
+  add("ours", "row/edited", "2");
+  add("ours", "row/edited", "1");
+  add("ours", "row/gone", "1");
+  add("ours", "row/gone", "1", RecordKind::kDelete);
+  std::string text;
+  for (const ContentMatch& one : FindContent({}, ItemStories("ours", entries), Sha256({"1"}))) {
+    text += one.item + " " + std::to_string(one.version) + "/" + std::to_string(one.versions) +
+            " from " + std::to_string(one.belongs_from) + (one.changed ? " changed; " : "; ");
+  }
+  EXPECT_EQ(text,
+            "row/edited 2/2 from 5 changed; row/gone 1/2 from 6 changed; row/same 1/2 from 1; "
+            "row/same 2/2 from 2; ");
+}
+
 }  // namespace
 }  // namespace kembar::proof
