@@ -3,7 +3,6 @@
 // log. `recovery`: what could be restored of each log if its primary site were lost now.
 #include <algorithm>
 #include <cstdlib>
-#include <random>
 
 #include "tools/common/history/log_reader.h"
 #include "tools/common/settings/drill_file.h"
@@ -16,20 +15,19 @@
 namespace kembar::ctl {
 namespace {
 
-// People read the kind of a drill beside its result.
-common::Json WithKindInResult(common::Json drill) {
-  drill["result"] = DrillResultMsg(DecodeDrill(common::Dump(drill), 0));
-  return drill;
-}
-
-Layout ShowDrills() {
-  const Layout table =
-      Stack({Rows("BEGAN {time:time} | SITE {site} | RESULT {result:word} | SECONDS {seconds} | "
-                  "ROWS {rows} | FILES {files} | WHAT WAS WRONG {troubles:word}"),
-             Line("{:size} {drill|drills}")});
-  return [table](const common::Json& drills) {
-    return table(common::ListOf(drills, WithKindInResult));
+// `drill_of` finds the drill in an element of `list`.
+template <class List, class DrillOf>
+std::string DrillTable(const List& list, DrillOf drill_of) {
+  const auto row = [drill_of](const typename List::value_type& element) {
+    const Drill& drill = std::invoke(drill_of, element);
+    return Columns(drill.time_us, drill.site, DrillResultMsg(drill), drill.seconds, drill.rows,
+                   drill.files, drill.troubles);
   };
+  return SayTable(
+             "BEGAN {time:time} | SITE {site} | RESULT {result:word} | SECONDS {seconds} | "
+             "ROWS {rows} | FILES {files} | WHAT WAS WRONG {troubles:word}",
+             list, row) +
+         SayLine("{:size} {drill|drills}", list.size());
 }
 
 common::Json DrilledJson(const office::DrillOutcome& done) {
@@ -38,12 +36,22 @@ common::Json DrilledJson(const office::DrillOutcome& done) {
   return json;
 }
 
-int CodeOf(const Drill& drill) {
-  return drill.result == DrillResult::kPassed ? kExitOk : kExitFailed;
+bool HasPassed(const office::DrillOutcome& done) {
+  return done.drill.result == DrillResult::kPassed;
 }
 
+struct DueDrills {
+  std::vector<office::DrillOutcome> done;
+  Status error;  // of the last drill that could not run
+
+  common::Json Json() const { return common::ListOf(done, DrilledJson); }
+  std::string Text() const { return DrillTable(done, &office::DrillOutcome::drill); }
+  int ExitCode() const { return std::ranges::all_of(done, HasPassed) ? kExitOk : kExitFailed; }
+  Status Error() const { return error; }
+};
+
 // For the timer: runs a drill for each log that this server mirrors, if one is due.
-Result<Answer> RunDueDrills(Context* context, const office::DrillOptions& options) {
+Result<DueDrills> RunDueDrills(Context* context, const office::DrillOptions& options) {
   const std::string& here =
       context->selected.at.empty() ? context->globals.here : context->selected.at;
   if (here.empty()) {
@@ -57,58 +65,67 @@ Result<Answer> RunDueDrills(Context* context, const office::DrillOptions& option
   if (node == nullptr || !node->reachable) {
     return Status(Code::kUnavailable, Msg("{} is not responding", {here}));
   }
-  std::vector<std::pair<bool, std::string>>
-      due;  // each log, after whether its last drill went wrong
-  for (const v1::LogStatus& log : node->status.logs()) {
-    if (node->MakesAnIndex(log.log())) continue;  // its drill comes in the next night
-    const bool chosen = context->globals.log.empty() || context->globals.log == log.log();
-    const DrillsSeen seen = common::DrillsOf(log);
-    if (chosen && log.role() == v1::ROLE_MIRROR && IsDrillDue(seen, every_days, WallUs()))
-      due.emplace_back(seen.last.result != DrillResult::kPassed, log.log());
-  }
-  // No office is in the way of the others each night, even if its drill ends this program.
-  std::ranges::shuffle(due, std::mt19937(std::random_device()()));
-  std::stable_partition(due.begin(), due.end(), [](const auto& one) { return !one.first; });
-  Answer answer{common::Json::array(), ShowDrills()};
-  for (const auto& [again, log] : due) {
+  DueDrills drills;
+  for (const std::string& log : office::LogsDueForDrill(*node, every_days)) {
+    if (!context->globals.log.empty() && context->globals.log != log) continue;
     const Result<office::DrillOutcome> drill =
         office::DrillAndRecord(context->handle.OfLog(log).At(here), options);
     if (drill.ok()) {
-      answer.code = std::max(answer.code, CodeOf(drill->drill));
-      answer.json.push_back(DrilledJson(*drill));
+      drills.done.push_back(*drill);
     } else {
-      answer.trouble = drill.status().Prepend(Msg("log {}", {log}));
+      drills.error = drill.status().Prepend(Msg("log {}", {log}));
     }
   }
-  return answer;
+  return drills;
 }
 
+struct DrillReport {
+  office::DrillOutcome done;
+  Msg not_ready;  // why this site could not take over
+
+  common::Json Json() const { return DrilledJson(done); }
+  std::string Text() const {
+    const Drill& drill = done.drill;
+    std::string text = Say("The drill: {}.", {DrillResultMsg(drill)}) + "\n";
+    if (drill.as_of != 0) {
+      text += SayLine(
+          "From {site}, {rows} {row|rows} and {files} {file|files} were restored and compared in "
+          "{seconds} s.\n"
+          "The recovery point was {age_seconds} s old.",
+          drill.site, drill.rows, drill.files, drill.seconds, drill.age_seconds);
+    }
+    for (const std::string& problem : drill.troubles) text += SayLine("- {:word}", problem);
+    return text + Say(not_ready);
+  }
+  int ExitCode() const { return HasPassed(done) ? kExitOk : kExitFailed; }
+};
+
 Result<Answer> RunDrillRun(Context* context, const office::DrillOptions& options) {
-  if (options.due) return RunDueDrills(context, options);
+  if (options.due) return AnswerOf(RunDueDrills(context, options));
   ASSIGN_OR_RETURN(const office::DrillOutcome done,
                    office::DrillAndRecord(context->handle, options));
-  const Drill& drill = done.drill;
   const Msg not_ready = office::CheckReadinessIfSetUp(context->handle.OfLog(context->globals.log),
                                                       context->globals.here, context->globals.tls);
   if (context->globals.output == "json" && !not_ready.empty()) Note(not_ready);
-  const Layout restored = Line(
-      "From {site}, {rows} {row|rows} and {files} {file|files} were restored and compared in "
-      "{seconds} s.\n"
-      "The recovery point was {age_seconds} s old.");
-  return Answer{
-      DrilledJson(done),
-      Stack({Fixed(Msg("The drill: {}.", {DrillResultMsg(drill)}) + "\n"), If("as_of", restored),
-             Each("troubles", Line("- {:word}")), Fixed(not_ready)}),
-      CodeOf(drill)};
+  return AnswerOf(DrillReport{done, not_ready});
 }
 
-Result<Answer> RunDrillList(Context* context) {
-  ASSIGN_OR_RETURN(const office::DrillRecords drills, office::ReadDrillRecords(context->handle));
-  common::Json list = common::Json::array();
-  for (auto one = drills.rbegin(); one != drills.rend(); ++one) {
-    list.emplace_back(common::DrillJson(one->second))["index"] = one->first;
+struct DrillList {
+  using Recorded = std::pair<uint64_t, Drill>;  // with the index of its record
+  std::vector<Recorded> drills;
+
+  common::Json Json() const {
+    common::Json list = common::Json::array();
+    for (const auto& [index, drill] : drills)
+      list.emplace_back(common::DrillJson(drill))["index"] = index;
+    return list;
   }
-  return Answer{std::move(list), ShowDrills()};
+  std::string Text() const { return DrillTable(drills, &Recorded::second); }
+};
+
+Result<DrillList> RunDrillList(Context* context) {
+  ASSIGN_OR_RETURN(const office::DrillRecords drills, office::ReadDrillRecords(context->handle));
+  return DrillList{{drills.rbegin(), drills.rend()}};
 }
 
 // ---- recovery ----------------------------------------------------------------------------------
@@ -136,8 +153,9 @@ common::NodeRow BestOther(const common::LogView& view) {
   return best;
 }
 
-// Returns in how many days the first node runs out of disk space; null: it is not known.
-common::Json DaysUntilDiskFull(const std::vector<client::NodeView>& nodes, const std::string& log) {
+// Returns in how many days the first node runs out of disk space, if that is known.
+std::optional<int64_t> DaysUntilDiskFull(const std::vector<client::NodeView>& nodes,
+                                         const std::string& log) {
   std::optional<int64_t> least;
   for (const client::NodeView& node : nodes) {
     const v1::LogStatus* const status = node.Log(log);
@@ -145,11 +163,20 @@ common::Json DaysUntilDiskFull(const std::vector<client::NodeView>& nodes, const
     const std::optional<int64_t> days = common::DaysUntilFull(node.status, *status);
     if (days) least = std::min(least.value_or(*days), *days);
   }
-  return common::OrNull(least);
+  return least;
 }
 
-Result<common::Json> RecoveryOf(client::Cluster* cluster, const std::string& log,
-                                const std::string& here, const common::DrillConfig& config) {
+// The recovery points of a log that the best mirror could restore.
+struct RecoveryWindow {
+  std::string log, site;
+  int64_t from_us = 0, to_us = 0;  // `to_us` is 0 if no mirror is known to have data
+  std::optional<double> unprotected_s = {}, restore_s = {};
+  std::optional<int64_t> disk_days;
+  Drill drill;
+};
+
+Result<RecoveryWindow> RecoveryOf(client::Cluster* cluster, const std::string& log,
+                                  const std::string& here) {
   const common::LogView view = common::MakeLogView(cluster->nodes(), log);
   // Another institution's node may refuse to be read.
   const client::NodeView* reader = cluster->Find(here);
@@ -158,25 +185,75 @@ Result<common::Json> RecoveryOf(client::Cluster* cluster, const std::string& log
   ASSIGN_OR_RETURN(const int64_t from_us,
                    EarliestRecoveryPoint(cluster, *reader, *reader->Log(log)));
   const common::NodeRow other = BestOther(view);
-  const int64_t to_us = other.data_to_us.value_or(0);
-  const int64_t unprotected_ms = std::max<int64_t>(WallUs() - to_us, 0) / 1'000;
   const Drill& last = view.drills.last;
-  return common::Json{
-      {"log", log},
-      {"site", common::OrNull(to_us != 0, other.name)},
-      {"from", JsonTime(from_us)},
-      {"to", common::TimeOrNull(to_us)},
-      {"unprotected_seconds",
-       common::OrNull(to_us != 0, static_cast<double>(unprotected_ms) / 1000)},
-      {"age_seconds_max", common::OrNull(config.age_seconds_max != 0, config.age_seconds_max)},
-      {"restore_seconds",
-       common::OrNull(last.as_of != 0 && last.kind != DrillKind::kSample, last.seconds)},
-      {"restore_seconds_max", common::OrNull(config.seconds_max != 0, config.seconds_max)},
-      {"room_days", DaysUntilDiskFull(cluster->nodes(), log)},
-      {"drill", common::OrNull(last.time_us != 0, common::DrillJson(last))}};
+  RecoveryWindow window{.log = log,
+                        .site = other.name,
+                        .from_us = from_us,
+                        .to_us = other.data_to_us.value_or(0),
+                        .disk_days = DaysUntilDiskFull(cluster->nodes(), log),
+                        .drill = last};
+  const int64_t unprotected_ms = std::max<int64_t>(WallUs() - window.to_us, 0) / 1'000;
+  if (window.to_us != 0) window.unprotected_s = static_cast<double>(unprotected_ms) / 1000;
+  if (last.as_of != 0 && last.kind != DrillKind::kSample) window.restore_s = last.seconds;
+  return window;
 }
 
-Result<Answer> RunRecovery(Context* context) {
+struct RecoveryWindows {
+  int64_t age_max_s = 0, restore_max_s = 0;  // 0: no limit
+  std::vector<RecoveryWindow> logs = {};
+
+  common::Json Json() const {
+    return common::ListOf(logs, [this](const RecoveryWindow& one) -> common::Json {
+      return {{"log", one.log},
+              {"site", common::OrNull(one.to_us != 0, one.site)},
+              {"from", JsonTime(one.from_us)},
+              {"to", common::TimeOrNull(one.to_us)},
+              {"unprotected_seconds", common::OrNull(one.unprotected_s)},
+              {"age_seconds_max", common::OrNull(age_max_s != 0, age_max_s)},
+              {"restore_seconds", common::OrNull(one.restore_s)},
+              {"restore_seconds_max", common::OrNull(restore_max_s != 0, restore_max_s)},
+              {"room_days", common::OrNull(one.disk_days)},
+              {"drill", common::OrNull(one.drill.time_us != 0, common::DrillJson(one.drill))}};
+    });
+  }
+  // A limit has a column only if it is set.
+  std::string Text() const {
+    const auto row_with = [](auto... limits) {
+      return [limits...](const RecoveryWindow& one) {
+        return Columns(one.log, one.from_us, common::TimeOrNull(one.to_us),
+                       common::OrNull(one.unprotected_s), common::OrNull(one.restore_s),
+                       common::OrNull(one.disk_days), limits...);
+      };
+    };
+    if (age_max_s > 0 && restore_max_s > 0) {
+      return SayTable(
+          "LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+          "RESTORE S {restore_seconds} | DISK DAYS {room_days} | UNPROTECTED MAX "
+          "{age_seconds_max} | RESTORE MAX {restore_seconds_max}",
+          logs, row_with(age_max_s, restore_max_s));
+    }
+    if (age_max_s > 0) {
+      return SayTable(
+          "LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+          "RESTORE S {restore_seconds} | DISK DAYS {room_days} | UNPROTECTED MAX "
+          "{age_seconds_max}",
+          logs, row_with(age_max_s));
+    }
+    if (restore_max_s > 0) {
+      return SayTable(
+          "LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+          "RESTORE S {restore_seconds} | DISK DAYS {room_days} | RESTORE MAX "
+          "{restore_seconds_max}",
+          logs, row_with(restore_max_s));
+    }
+    return SayTable(
+        "LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+        "RESTORE S {restore_seconds} | DISK DAYS {room_days}",
+        logs, row_with());
+  }
+};
+
+Result<RecoveryWindows> RunRecovery(Context* context) {
   ASSIGN_OR_RETURN(const common::DrillConfig config, common::ReadDrillConfig(""));
   ASSIGN_OR_RETURN(client::Cluster * cluster, context->handle.Connect());
   std::set<std::string> logs = cluster->Logs();
@@ -184,27 +261,12 @@ Result<Answer> RunRecovery(Context* context) {
     RETURN_IF_ERROR(context->handle.Open());
     logs = {context->handle.log()};
   }
-  common::Json list = common::Json::array();
+  RecoveryWindows windows{config.age_seconds_max, config.seconds_max};
   for (const std::string& log : logs) {
-    ASSIGN_OR_RETURN(
-        list.emplace_back(),
-        RecoveryOf(cluster, log, context->globals.here, config).Prepend(Msg("log {}", {log})));
+    ASSIGN_OR_RETURN(windows.logs.emplace_back(),
+                     RecoveryOf(cluster, log, context->globals.here).Prepend(Msg("log {}", {log})));
   }
-  // A limit has a column only if it is set.
-  const Layout tables[] = {
-      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | DISK DAYS {room_days}"),
-      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | DISK DAYS {room_days} | UNPROTECTED MAX "
-           "{age_seconds_max}"),
-      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | DISK DAYS {room_days} | RESTORE MAX "
-           "{restore_seconds_max}"),
-      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | DISK DAYS {room_days} | UNPROTECTED MAX "
-           "{age_seconds_max} | RESTORE MAX {restore_seconds_max}")};
-  return Answer{std::move(list),
-                tables[(config.age_seconds_max > 0 ? 1 : 0) + (config.seconds_max > 0 ? 2 : 0)]};
+  return windows;
 }
 
 }  // namespace

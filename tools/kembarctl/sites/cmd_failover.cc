@@ -22,16 +22,58 @@ struct FailoverOptions {
   bool remove = false;  // only for `approve`
 };
 
-Result<Answer> RunApprove(Context* context, const FailoverOptions& options) {
+struct LossApproved {
+  std::string node, log;
+  bool of_removal = false;
+
+  common::Json Json() const { return {{"node", node}, {"log", log}}; }
+  std::string Text() const {
+    return of_removal
+               ? SayLine("within an hour, a colleague may remove log {log} at {node}", log, node)
+               : SayLine("within an hour, a colleague may accept one loss of log {log} at {node}",
+                         log, node);
+  }
+};
+
+Result<LossApproved> RunApprove(Context* context, const FailoverOptions& options) {
   RETURN_IF_ERROR(office::Approve(context->handle, options.to, /*ask=*/false, options.remove));
-  return Answer{
-      {{"node", options.to}, {"log", context->handle.log()}},
-      options.remove
-          ? Line("within an hour, a colleague may remove log {log} at {node}")
-          : Line("within an hour, a colleague may accept one loss of log {log} at {node}")};
+  return LossApproved{options.to, context->handle.log(), options.remove};
 }
 
-Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
+struct FailoverReport {
+  office::FailoverOutcome done;
+  std::string primary, log, next;
+
+  common::Json Json() const {
+    const auto source = [](const common::AwaitedSource& one) -> common::Json {
+      return {{"source", one.source}, {"why", one.why_not}};
+    };
+    return {{"epoch", EpochNumber(done.epoch)},
+            {"primary", primary},
+            {"from_index", done.from_index},
+            {"lost", done.lossless ? "none" : "unknown"},
+            {"assurance", done.assurance},
+            {"safe_until", common::TimeOrNull(done.safe_until_us)},
+            {"seconds", done.seconds},
+            {"not_waited_for", common::ListOf(done.not_waited_for, source)}};
+  }
+  std::string Text() const {
+    std::string text;
+    for (const common::AwaitedSource& one : done.not_waited_for) {
+      text += SayLine("Warning: the newest data of {source} may not be in the log: {why}.",
+                      one.source, one.why_not);
+    }
+    const Msg loss = !done.assurance.empty() ? Msg("nothing, on your word")
+                     : done.lossless         ? Msg("none")
+                                             : Msg("unknown");
+    return text +
+           Say("{} is primary of log {} now, after {} s, lost: {}",
+               {primary, log, Msg(Msg::Kind::kNumber, FormatTenths(done.seconds)), loss}) +
+           "\n" + next;
+  }
+};
+
+Result<FailoverReport> RunFailover(Context* context, const FailoverOptions& options) {
   RETURN_IF_ERROR(office::OpenWithout(context->handle, options.to, options.without));
   failover::Request request{
       .to = context->handle.cluster()->NameOf(options.to),
@@ -46,28 +88,7 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
   const std::string to = request.to;
   ASSIGN_OR_RETURN(const office::FailoverOutcome done,
                    office::FailOver(context->handle, std::move(request)));
-  const Msg loss = !done.assurance.empty() ? Msg("nothing, on your word")
-                   : done.lossless         ? Msg("none")
-                                           : Msg("unknown");
-  const auto source = [](const common::AwaitedSource& one) -> common::Json {
-    return {{"source", one.source}, {"why", one.why_not}};
-  };
-  return Answer{
-      {{"epoch", EpochNumber(done.epoch)},
-       {"primary", to},
-       {"from_index", done.from_index},
-       {"lost", done.lossless ? "none" : "unknown"},
-       {"assurance", done.assurance},
-       {"safe_until", common::TimeOrNull(done.safe_until_us)},
-       {"seconds", done.seconds},
-       {"not_waited_for", common::ListOf(done.not_waited_for, source)}},
-      Stack({Each("not_waited_for",
-                  Line("Warning: the newest data of {source} may not be in the log: {why}.")),
-             Fixed(Msg("{} is primary of log {} now, after {} s, lost: {}",
-                       {to, context->handle.log(),
-                        Msg(Msg::Kind::kNumber, FormatTenths(done.seconds)), loss}) +
-                   "\n"),
-             NextIsStatus(*context)})};
+  return FailoverReport{done, to, context->handle.log(), NextStatusText(*context)};
 }
 
 // ---- repair -------------------------------------------------------------------------------------
@@ -124,7 +145,26 @@ void PrintAccount(client::Cluster* cluster, const std::string& log, const client
   }
 }
 
-Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
+struct SiteRepaired {
+  v1::OrderResponse done;
+  std::string node, log, next;
+
+  common::Json Json() const {
+    return {{"node", node},
+            {"log", log},
+            {"quarantined", done.quarantined()},
+            {"from_index", done.index()}};
+  }
+  std::string Text() const {
+    return SayLine(
+               "{node} follows the primary of log {log} again: {quarantined} "
+               "{record|records} from {from_index} on are in quarantine there",
+               node, log, done.quarantined(), done.index()) +
+           next;
+  }
+};
+
+Result<SiteRepaired> RunRepair(Context* context, const FailoverOptions& options) {
   const std::string& name = options.to;
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.Site(name));
   client::Cluster* const cluster = context->handle.cluster();
@@ -135,13 +175,7 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("type the name of the site to repair:"), name));
   ASSIGN_OR_RETURN(const v1::OrderResponse done,
                    office::RepairSite(context->handle, name, context->selected.reason));
-  return Answer{{{"node", name},
-                 {"log", log},
-                 {"quarantined", done.quarantined()},
-                 {"from_index", done.index()}},
-                Stack({Line("{node} follows the primary of log {log} again: {quarantined} "
-                            "{record|records} from {from_index} on are in quarantine there"),
-                       NextIsStatus(*context)})};
+  return SiteRepaired{done, name, log, NextStatusText(*context)};
 }
 
 }  // namespace

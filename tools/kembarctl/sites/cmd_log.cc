@@ -6,6 +6,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "tools/common/status/staying_sites.h"
 #include "tools/copies/import/amount.h"
 #include "tools/copies/import/import.h"
@@ -40,7 +41,22 @@ Status Apply(const ConfigOptions& options, Config* config) {
                               {nodes - 1, config->sync_mirrors})};
 }
 
-Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
+struct LogCreated {
+  v1::OrderResponse done;
+  std::string log, primary;
+
+  common::Json Json() const {
+    return {{"log", log},
+            {"primary", primary},
+            {"epoch", EpochNumber(done.epoch())},
+            {"index", done.index()}};
+  }
+  std::string Text() const {
+    return SayLine("log {log} is created; its primary is {primary}", log, primary);
+  }
+};
+
+Result<LogCreated> RunCreate(Context* context, const ConfigOptions& options) {
   Config config;
   ASSIGN_OR_RETURN(config.members.emplace_back(), office::ParseMember(options.primary));
   for (const std::string& text : options.mirrors) {
@@ -54,11 +70,7 @@ Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(
       const v1::OrderResponse created,
       office::CreateLog(context->handle, options.log, context->ReasonOr("created"), &config));
-  return Answer{{{"log", options.log},
-                 {"primary", config.members.front().name},
-                 {"epoch", EpochNumber(created.epoch())},
-                 {"index", created.index()}},
-                Line("log {log} is created; its primary is {primary}")};
+  return LogCreated{created, options.log, config.members.front().name};
 }
 
 // The log's configuration, as its primary has it.
@@ -72,8 +84,28 @@ Result<Config> PresentConfig(Context* context) {
   return config;
 }
 
+struct ConfigChange {
+  Config config;
+  uint64_t index = 0;
+
+  common::Json Json() const {
+    return {{"index", index},
+            {"mode", ModeName(config.mode)},
+            {"sync_mirrors", config.sync_mirrors},
+            {"solo_after_seconds", config.solo_after_ms / 1000.0},
+            {"members", common::ListOf(config.members, &Member::name)}};
+  }
+  std::string Text() const {
+    return SayLine(
+        "changed by record {index}: members {members}, mode {mode}, {sync_mirrors} "
+        "sync mirror(s)",
+        index, common::ListOf(config.members, &Member::name), ModeName(config.mode),
+        config.sync_mirrors);
+  }
+};
+
 // `what` is recorded as the reason if the operator gives none.
-Result<Answer> Change(Context* context, const Config& config, const std::string& what) {
+Result<ConfigChange> Change(Context* context, const Config& config, const std::string& what) {
   ASSIGN_OR_RETURN(const auto primary, context->handle.Primary());
   auto request = client::RequestFor<v1::ConfigRequest>(context->handle.log());
   ToProto(config, request.mutable_config());
@@ -83,16 +115,10 @@ Result<Answer> Change(Context* context, const Config& config, const std::string&
       const v1::OrderResponse changed,
       client::Call(primary->admin.get(), &v1::Admin::Stub::ChangeConfig, request,
                    context->handle.timeout(), Msg("change log {}", {context->handle.log()})));
-  return Answer{{{"index", changed.index()},
-                 {"mode", ModeName(config.mode)},
-                 {"sync_mirrors", config.sync_mirrors},
-                 {"solo_after_seconds", config.solo_after_ms / 1000.0},
-                 {"members", common::ListOf(config.members, &Member::name)}},
-                Line("changed by record {index}: members {members}, mode {mode}, {sync_mirrors} "
-                     "sync mirror(s)")};
+  return ConfigChange{config, changed.index()};
 }
 
-Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
+Result<ConfigChange> RunSet(Context* context, const ConfigOptions& options) {
   if (options.mode.empty() && options.sync_mirrors == 0 && options.solo_after_s == 0) {
     return WrongUsage(Msg("there is nothing to change"),
                       Msg("give --mode, --sync-mirrors or --solo-after"));
@@ -109,7 +135,7 @@ Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
   return Change(context, config, "config set");
 }
 
-Result<Answer> RunAddMember(Context* context, const ConfigOptions& options) {
+Result<ConfigChange> RunAddMember(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(Member member, office::ParseMember(options.member));
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   member.name = context->handle.cluster()->NameOf(member.name);
@@ -144,7 +170,7 @@ Status WarnBeforeRemoval(const client::LogHandle& handle, const Config& staying,
   return {};
 }
 
-Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
+Result<ConfigChange> RunRemoveMember(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   const std::string name = context->handle.cluster()->NameOf(options.member);
   if (config.Find(name) == nullptr) {
@@ -157,11 +183,12 @@ Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
     RETURN_IF_ERROR(WarnBeforeRemoval(context->handle, WithoutSite(config, name), name));
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type the name of the site to remove:"), name));
   ASSIGN_OR_RETURN(config, PresentConfig(context));  // a new site may have begun to count meanwhile
-  ASSIGN_OR_RETURN(Answer answer, Change(context, WithoutSite(config, name), "remove " + name));
+  ASSIGN_OR_RETURN(ConfigChange change,
+                   Change(context, WithoutSite(config, name), "remove " + name));
   for (const Msg& line :
        office::AdviceAfterRemoval(common::kConfigDir, context->handle.log(), {name}))
     Note(line);
-  return answer;
+  return change;
 }
 
 // ---- append, log read --------------------------------------------------------------------------
@@ -175,7 +202,23 @@ struct RecordOptions {
   bool follow = false;
 };
 
-Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
+struct RecordAppended {
+  v1::AppendResponse done;
+  std::string source;
+
+  common::Json Json() const {
+    return {{"index", done.index()}, {"epoch", EpochNumber(done.epoch())},
+            {"sites", done.sites()}, {"duplicate", done.duplicate()},
+            {"source", source},      {"position", done.position()}};
+  }
+  std::string Text() const {
+    return SayLine("record {index:plain}, epoch {epoch}, held at {sites} {site|sites}",
+                   done.index(), EpochNumber(done.epoch()), done.sites()) +
+           (done.duplicate() ? SayLine("the log already had this record") : "");
+  }
+};
+
+Result<RecordAppended> RunAppend(Context* context, const RecordOptions& options) {
   Result<std::string> read = import::ReadInput(options.file, kPayloadBytesMax);
   if (read.status().code() == Code::kInvalid) {
     return read.status().WithHint(Msg("a record holds at most {} bytes", {kPayloadBytesMax}));
@@ -193,20 +236,12 @@ Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
   const std::string source = options.source.empty() ? client::OwnSource() : options.source;
   ASSIGN_OR_RETURN(const v1::AppendResponse answer,
                    context->handle.Append(std::move(draft), source, options.position));
-  return Answer{{{"index", answer.index()},
-                 {"epoch", EpochNumber(answer.epoch())},
-                 {"sites", answer.sites()},
-                 {"duplicate", answer.duplicate()},
-                 {"source", source},
-                 {"position", answer.position()}},
-                Stack({Line("record {index:plain}, epoch {epoch}, held at {sites} {site|sites}"),
-                       If("duplicate", Line("the log already had this record"))})};
+  return RecordAppended{answer, source};
 }
 
 // Prints records as they arrive. If the connection breaks, continues with another node. Gives up
 // when nothing arrives for the timeout.
 Result<Answer> RunRead(Context* context, const RecordOptions& options) {
-  const Layout line = Line("{index}  {time:time}  {kind}  {package} / {item}");
   RETURN_IF_ERROR(context->handle.Open());
   auto request = client::RequestFor<v1::ReadRequest>(context->handle.log());
   request.set_from(std::max<uint64_t>(options.from, 1));
@@ -214,8 +249,11 @@ Result<Answer> RunRead(Context* context, const RecordOptions& options) {
   client::Backoff backoff;
   client::Deadline give_up = context->handle.deadline();
   const auto take = [&](const v1::Record& record) {
-    const common::Json json = common::RecordJson(record);
-    Print(context->globals.output == "table" ? line(json) : common::Dump(json) + "\n");
+    Print(context->globals.output == "table"
+              ? SayLine("{index}  {time:time}  {kind}  {package} / {item}", record.index(),
+                        RecordTime(record), KindText(record.kind()), record.package(),
+                        record.item())
+              : common::Dump(common::RecordJson(record)) + "\n");
     if (options.follow) std::fflush(stdout);
     request.set_from(record.index() + 1);
     give_up = context->handle.deadline();
@@ -233,7 +271,7 @@ Result<Answer> RunRead(Context* context, const RecordOptions& options) {
       const bool was_connected = SecondsSince(begun_ns) > context->globals.timeout_s;
       if (was_connected) give_up = context->handle.deadline();
     }
-    if (status.ok()) return Answer{};
+    if (status.ok()) return Answer();
     if (!IsRetryable(status.code()) || !backoff.Wait(give_up)) {
       return status.Prepend(Msg("read log {} from {}", {request.log(), request.from()}));
     }

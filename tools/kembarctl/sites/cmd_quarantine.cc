@@ -8,9 +8,11 @@
 
 #include "node/service/fd.h"
 #include "node/service/files.h"
+#include "proto/wire/convert.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/escape.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
 #include "tools/common/files/tree.h"
 #include "tools/kembarctl/base/commands.h"
@@ -23,7 +25,7 @@ namespace kembar::ctl {
 namespace {
 
 // A person ends the warning of each site that has one.
-Layout AfterQuarantineList(const Context& context) {
+std::string AfterQuarantineList(const Context& context) {
   Msg commands;
   bool only_clones = true;
   for (const client::NodeView& node : context.handle.cluster()->nodes()) {
@@ -37,14 +39,60 @@ Layout AfterQuarantineList(const Context& context) {
     commands += "\n  " + Msg::Plain(CommandForLog(
                              context, "acknowledge " + ShellWord(node.name) + " --id quarantine"));
   }
-  if (commands.empty()) return Stack({});
-  if (only_clones) return NextLine(Msg("end this warning") + ":" + commands);
-  return NextLine(
-      Msg("tell the committees what is missing or late. Then end the warning at its site:") +
-      commands);
+  if (commands.empty()) return "";
+  const Msg step =
+      only_clones
+          ? Msg("end this warning") + ":"
+          : Msg("tell the committees what is missing or late. Then end the warning at its site:");
+  return NextText(Say(step + commands));
 }
 
-Result<Answer> RunQuarantineList(Context* context, const office::QuarantineOptions& options) {
+struct QuarantineList {
+  client::LogHandle handle;
+  std::string package;      // empty: all
+  TakeoverHistory history;  // includes what these quarantines hold
+  std::string next;
+  std::vector<office::QuarantineSummary> quarantines = {};
+
+  common::Json Json() const {
+    return common::ListOf(quarantines, [](const office::QuarantineSummary& one) -> common::Json {
+      return {{"node", one.node},
+              {"id", one.entry.id()},
+              {"origin", one.entry.origin()},
+              {"time", JsonTime(one.entry.time_us())},
+              {"first_index", one.entry.first_index()},
+              {"last_index", one.entry.last_index()},
+              {"acknowledged_to", one.entry.acknowledged_to()},
+              {"records", one.records},
+              {"resubmitted", one.present},
+              {"superseded", one.superseded},
+              {"missing", one.missing},
+              {"packages", one.packages}};
+    });
+  }
+  std::string Text() const {
+    std::string text = SayTable(
+        "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
+        "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}",
+        quarantines, [](const office::QuarantineSummary& one) {
+          return Columns(one.node, one.entry.id(), one.entry.time_us(), one.records, one.present,
+                         one.superseded, one.missing, one.packages);
+        });
+    std::set<std::string> not_late;  // the list of late data names the other tenders
+    for (const auto& one : quarantines) not_late.insert(one.packages.begin(), one.packages.end());
+    for (const auto& [key, late] : history.Late()) not_late.erase(key);
+    for (const auto& [key, label] : LabelSource::Ask({not_late.begin(), not_late.end()}))
+      text += Say(TenderListItem(label));
+    text += Say(office::LateText(handle, history, package));
+    text += SayLine("{:size} in quarantine", quarantines.size());
+    if (package.empty()) text += Say(office::LateAboveText(history));
+    const Msg unfinished = office::UnfinishedListText(handle, history);
+    return text + (unfinished.empty() ? next : Say(unfinished));
+  }
+};
+
+Result<QuarantineList> RunQuarantineList(Context* context,
+                                         const office::QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<office::QuarantinedRecords> quarantines,
                    office::ReadQuarantines(context->handle, options));
   // If there is no primary, compare with the node that has the longest log.
@@ -54,52 +102,38 @@ Result<Answer> RunQuarantineList(Context* context, const office::QuarantineOptio
   ASSIGN_OR_RETURN(TakeoverHistory history, office::ReadTakeoverHistory(context->handle));
   for (const LateFind& find : office::FindsOfQuarantines(quarantines, items))
     history.finds[find.Item()] = find;
-  const Msg unfinished = office::UnfinishedListText(context->handle, history);
-  common::Json list = common::Json::array();
-  std::set<std::string> not_late;  // the list of late data names the other tenders
-  for (const office::QuarantinedRecords& quarantine : quarantines) {
-    std::map<office::QuarantineStanding, uint64_t> records;
-    std::set<std::string> packages;
-    for (const v1::Record& record : quarantine.records) {
-      ++records[office::StandingOfRecord(record, items)];
-      packages.insert(record.package());
-    }
-    not_late.insert(packages.begin(), packages.end());
-    list.push_back({{"node", quarantine.node},
-                    {"id", quarantine.entry.id()},
-                    {"origin", quarantine.entry.origin()},
-                    {"time", JsonTime(quarantine.entry.time_us())},
-                    {"first_index", quarantine.entry.first_index()},
-                    {"last_index", quarantine.entry.last_index()},
-                    {"acknowledged_to", quarantine.entry.acknowledged_to()},
-                    {"records", quarantine.records.size()},
-                    {"resubmitted", records[office::QuarantineStanding::kPresent]},
-                    {"superseded", records[office::QuarantineStanding::kSuperseded]},
-                    {"missing", records[office::QuarantineStanding::kMissing]},
-                    {"packages", packages}});
-  }
-  for (const auto& [package, late] : history.Late()) not_late.erase(package);
-  Msg tenders;
-  for (const auto& [package, label] : LabelSource::Ask({not_late.begin(), not_late.end()}))
-    tenders += TenderListItem(label);
-  return Answer{
-      std::move(list),
-      Stack(
-          {Rows(
-               "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
-               "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
-           Fixed(tenders), Fixed(office::LateText(context->handle, history, options.package)),
-           Line("{:size} in quarantine"),
-           Fixed(options.package.empty() ? office::LateAboveText(history) : Msg()),
-           unfinished.empty() ? AfterQuarantineList(*context) : Fixed(unfinished)})};
+  QuarantineList list{context->handle, options.package, std::move(history),
+                      AfterQuarantineList(*context)};
+  for (const office::QuarantinedRecords& quarantine : quarantines)
+    list.quarantines.push_back(office::SummaryOfQuarantine(quarantine, items));
+  return list;
 }
 
-Result<Answer> RunQuarantineShow(Context* context, const office::QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<office::QuarantinedRecords> quarantines,
-                   office::ReadQuarantines(context->handle, options));
-  return Answer{office::RecordsInQuarantine(quarantines),
-                Rows("SITE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | KIND "
-                     "{kind} | PACKAGE {package} | ITEM {item}")};
+struct QuarantineContents {
+  std::vector<office::QuarantinedRecords> quarantines;
+
+  common::Json Json() const { return office::RecordsInQuarantine(quarantines); }
+  std::string Text() const {
+    std::vector<std::pair<const office::QuarantinedRecords*, const v1::Record*>> rows;
+    for (const office::QuarantinedRecords& quarantine : quarantines) {
+      for (const v1::Record& record : quarantine.records) rows.emplace_back(&quarantine, &record);
+    }
+    return SayTable(
+        "SITE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | KIND "
+        "{kind} | PACKAGE {package} | ITEM {item}",
+        rows, [](const auto& row) {
+          const auto& [quarantine, record] = row;
+          return Columns(quarantine->node, quarantine->entry.id(), record->index(),
+                         RecordTime(*record), KindText(record->kind()), record->package(),
+                         record->item());
+        });
+  }
+};
+
+Result<QuarantineContents> RunQuarantineShow(Context* context,
+                                             const office::QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(auto quarantines, office::ReadQuarantines(context->handle, options));
+  return QuarantineContents{std::move(quarantines)};
 }
 
 Result<Answer> RunQuarantineExport(Context* context, const office::QuarantineOptions& options) {
@@ -108,38 +142,56 @@ Result<Answer> RunQuarantineExport(Context* context, const office::QuarantineOpt
   const std::string lines = office::QuarantineLines(quarantines);
   if (options.file.empty()) {
     Print(lines);
-    return Answer{};
+    return Answer();
   }
   const Status written = WriteFile(options.file, lines, {.must_be_new = true});
   RETURN_IF_ERROR(written.code() == Code::kExists ? written.WithHint(Msg("--file needs a new file"))
                                                   : written);
   Note(Msg("{} records exported", {std::ranges::count(lines, '\n')}));
-  return Answer{};
+  return Answer();
 }
 
-Result<Answer> RunResubmit(Context* context, const office::QuarantineOptions& options) {
+struct ResubmitReport {
+  office::ResubmitResult done;
+  std::string next_command;
+
+  common::Json Json() const {
+    return {{"resubmitted", done.appended},    {"already_present", done.present},
+            {"superseded", done.superseded},   {"missing", RecordNames(done.missing)},
+            {"control_records", done.control}, {"left_out", RecordNames(done.left_out)}};
+  }
+  std::string Text() const {
+    std::string text;
+    if (!done.missing.empty()) {
+      text += SayLine(
+          "SPSE and the log lack these rows and files. They stay too, "
+          "because only SPSE can take them again. Tell the committees; "
+          "kembarctl quarantine export prints the rows.");
+    }
+    text += SayTable(
+        "MISSING {index:plain} | PACKAGE {package} | ITEM {item}", done.missing,
+        [](const v1::Record& one) { return Columns(one.index(), one.package(), one.item()); });
+    if (!done.left_out.empty()) {
+      text += SayLine(
+          "These stay too, because they would gain an authority that they did not "
+          "have. If one is still wanted, type its command again.");
+    }
+    text += SayTable("LEFT OUT {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}",
+                     done.left_out, [](const v1::Record& one) {
+                       return Columns(one.index(), one.source(), one.package(), one.item());
+                     });
+    text += SayLine(
+        "{resubmitted} {record|records} resubmitted, {already_present} were in the log "
+        "already, {superseded} stay in quarantine because the log has newer data",
+        done.appended, done.present, done.superseded);
+    return text + NextText(Say(Msg::Plain(next_command)));
+  }
+};
+
+Result<ResubmitReport> RunResubmit(Context* context, const office::QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const office::ResubmitResult done, office::Resubmit(context->handle, options));
   if (!done.missing.empty()) office::RecordQuarantines(context->handle, options.node);
-  return Answer{
-      {{"resubmitted", done.appended},
-       {"already_present", done.present},
-       {"superseded", done.superseded},
-       {"missing", RecordNames(done.missing)},
-       {"control_records", done.control},
-       {"left_out", RecordNames(done.left_out)}},
-      Stack({If("missing", Line("SPSE and the log lack these rows and files. They stay too, "
-                                "because only SPSE can take them again. Tell the committees; "
-                                "kembarctl quarantine export prints the rows.")),
-             Rows("missing", "MISSING {index:plain} | PACKAGE {package} | ITEM {item}"),
-             If("left_out",
-                Line("These stay too, because they would gain an authority that they did not "
-                     "have. If one is still wanted, type its command again.")),
-             Rows("left_out",
-                  "LEFT OUT {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}"),
-             Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log "
-                  "already, "
-                  "{superseded} stay in quarantine because the log has newer data"),
-             NextLine(Msg::Plain(CommandForLog(*context, "quarantine list")))})};
+  return ResubmitReport{done, CommandForLog(*context, "quarantine list")};
 }
 
 }  // namespace
@@ -151,7 +203,7 @@ void AddQuarantineCommands(CommandLine* line) {
     const auto with_key = [run, o](Context* context) -> Result<Answer> {
       office::QuarantineOptions options = *o;
       ASSIGN_OR_RETURN(options.package, restore::PackageOrTyped(context->handle, o->package));
-      return run(context, options);
+      return AnswerOf(run(context, options));
     };
     line->Add("quarantine " + name, about, with_key)
         .Option("--of", &o->node, Msg("The site that keeps them (default: all)"))

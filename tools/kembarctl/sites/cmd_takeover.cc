@@ -13,7 +13,21 @@
 namespace kembar::ctl {
 namespace {
 
-Result<Answer> RunTakeover(Context* context, const common::TakeoverOptions& given) {
+// The library words a takeover, a dry run and a rehearsal itself.
+struct TakeoverReport {
+  common::Json json;
+  Msg text;
+  bool passed = true;
+  Status error = {};
+  std::string next = {};
+
+  common::Json Json() const { return json; }
+  std::string Text() const { return Say(text) + next; }
+  int ExitCode() const { return passed ? kExitOk : kExitFailed; }
+  Status Error() const { return error; }
+};
+
+Result<TakeoverReport> RunTakeover(Context* context, const common::TakeoverOptions& given) {
   common::TakeoverOptions options = given;
   options.as_of = context->selected.as_of;
   options.reason = context->selected.reason;
@@ -28,21 +42,19 @@ Result<Answer> RunTakeover(Context* context, const common::TakeoverOptions& give
     CatchRehearsalSignals();
     ASSIGN_OR_RETURN(office::RehearsalOutcome done,
                      office::Rehearse(context->handle, options, AskWhetherSpseWorked));
-    return Answer{std::move(done.json), Fixed(done.text), done.passed ? kExitOk : kExitFailed,
-                  done.trouble};
+    return TakeoverReport{std::move(done.json), done.text, done.passed, done.trouble};
   }
   if (options.dry_run) {
     ASSIGN_OR_RETURN(office::Readiness found, office::CheckReadiness(context->handle, options));
-    return Answer{std::move(found.json), Fixed(found.text), found.ready ? kExitOk : kExitFailed};
+    return TakeoverReport{std::move(found.json), found.text, found.ready};
   }
   if (options.due || options.remember) {
     return WrongUsage(Msg("{} requires {}", {options.due ? "--due" : "--remember", "--dry-run"}),
                       Msg::Plain("kembarctl takeover --help"));
   }
   ASSIGN_OR_RETURN(office::TakeoverResult done, office::TakeOverOffice(context->handle, options));
-  const Layout next =
-      done.trouble.ok() ? Stack({Fixed(std::string("\n")), NextIsStatus(*context)}) : Stack({});
-  return Answer{std::move(done.json), Stack({Fixed(done.text), next}), kExitOk, done.trouble};
+  return TakeoverReport{std::move(done.json), done.text, /*passed=*/true, done.trouble,
+                        done.trouble.ok() ? "\n" + NextStatusText(*context) : ""};
 }
 
 }  // namespace

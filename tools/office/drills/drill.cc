@@ -328,4 +328,18 @@ Result<DrillOutcome> DrillAndRecord(const client::LogHandle& handle, const Drill
   return done;
 }
 
+std::vector<std::string> LogsDueForDrill(const client::NodeView& node, int64_t every_days) {
+  std::vector<std::string> due;
+  for (const v1::LogStatus& log : node.status.logs()) {
+    if (node.MakesAnIndex(log.log())) continue;  // its drill comes in the next night
+    if (log.role() == v1::ROLE_MIRROR && IsDrillDue(common::DrillsOf(log), every_days, WallUs()))
+      due.push_back(log.log());
+  }
+  std::ranges::shuffle(due, std::mt19937(std::random_device()()));
+  std::stable_partition(due.begin(), due.end(), [&node](const std::string& log) {
+    return common::DrillsOf(*node.Log(log)).last.result == DrillResult::kPassed;
+  });
+  return due;
+}
+
 }  // namespace kembar::office

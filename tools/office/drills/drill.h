@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "replicator/health/evidence/drill.h"
 #include "tools/common/client/log_handle.h"
@@ -26,5 +27,9 @@ struct DrillOutcome {
 // Restores the copy of the site that `handle` reads, or else that of a mirror. Compares it with the
 // log, deletes it, and records the result in the log, where all sites see it.
 Result<DrillOutcome> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options);
+
+// The logs that `node` mirrors and whose drill is due, in the order in which to drill them. The
+// order is random, with failed ones last, so that a drill that crashes cannot starve the others.
+std::vector<std::string> LogsDueForDrill(const client::NodeView& node, int64_t every_days);
 
 }  // namespace kembar::office

@@ -194,6 +194,19 @@ QuarantineStanding StandingOfRecord(const v1::Record& record, const NewestItems&
   return equal ? newest.standing : QuarantineStanding::kSuperseded;
 }
 
+QuarantineSummary SummaryOfQuarantine(const QuarantinedRecords& quarantine,
+                                      const NewestItems& items) {
+  QuarantineSummary summary{quarantine.node, quarantine.entry, quarantine.records.size()};
+  for (const v1::Record& record : quarantine.records) {
+    const QuarantineStanding standing = StandingOfRecord(record, items);
+    if (standing == QuarantineStanding::kPresent) ++summary.present;
+    if (standing == QuarantineStanding::kSuperseded) ++summary.superseded;
+    if (standing == QuarantineStanding::kMissing) ++summary.missing;
+    summary.packages.insert(record.package());
+  }
+  return summary;
+}
+
 common::Json RecordsInQuarantine(const std::vector<QuarantinedRecords>& quarantines) {
   common::Json list = common::Json::array();
   for (const auto& [node, entry, records, control_records] : quarantines) {

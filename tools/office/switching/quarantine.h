@@ -15,6 +15,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -80,6 +81,15 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
                                     client::NodeStubs* node);
 // A record that equals its item's newest record has the same standing. Any other is superseded.
 QuarantineStanding StandingOfRecord(const v1::Record& record, const NewestItems& items);
+// How the records of one quarantine stand in the log.
+struct QuarantineSummary {
+  std::string node;
+  v1::QuarantineEntry entry;
+  uint64_t records = 0, present = 0, superseded = 0, missing = 0;
+  std::set<std::string> packages = {};
+};
+QuarantineSummary SummaryOfQuarantine(const QuarantinedRecords& quarantine,
+                                      const NewestItems& items);
 common::Json RecordsInQuarantine(const std::vector<QuarantinedRecords>& quarantines);
 
 // How many records were appended, were in the log already, stay, and concern only the log itself.
