@@ -229,8 +229,7 @@ std::string Doctor(const common::LogView& view, std::vector<CheckResult> checks 
   checks.resize(view.here == view.office.application ? 32 : 14);
   const std::vector<NextStep> steps = DoctorSteps(view, view.here, checks, in_postgres);
   for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
-  const Answer answer = DoctorAnswer(view, checks, "", steps);
-  return answer.layout(answer.json);
+  return DoctorReport(view, checks, steps).Text();
 }
 
 CheckResult TeboIsUnreachable() {

@@ -72,7 +72,7 @@ Result<std::string> AwaitConfirmations(const office::SiteAccess& site) {
                                  : Msg("This site's revocations are confirmed by {}.", {names})) +
         "\n" + text;
   }
-  return Fixed(text)({});
+  return Say(text);
 }
 
 Result<std::string> EffectOnMembers(const office::SiteAccess& site, const std::string& institution,

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_access.cc — `access`: shows who can get in at this server.
+#include <algorithm>
+#include <iterator>
+
 #include "proto/wire/revocations.h"
-#include "replicator/health/alarms/renewal.h"
 #include "tools/kembarctl/access/access.h"
 #include "tools/office/site/site_access.h"
 
@@ -29,15 +31,12 @@ common::Json RevocationJson(const Revocation& one) {
           {"issuer", common::OrNull(!one.issuer.empty(), one.issuer)}};
 }
 
-common::Json ReceivedJson(const ReceivedRevocations& received) {
-  common::Json list = common::Json::array();
-  for (const auto& [issuer, of_ca] : received.by_issuer()) {
-    for (const auto& [one, from] : of_ca) {
-      list.push_back(RevocationJson(one));
-      list.back()["from"] = from;
-    }
-  }
-  return list;
+using RevocationFrom = std::pair<Revocation, std::string>;  // with the node that has sent it
+
+common::Json ReceivedJson(const RevocationFrom& one) {
+  common::Json json = RevocationJson(one.first);
+  json["from"] = one.second;
+  return json;
 }
 
 common::Json UnconfirmedJson(const office::Unconfirmed& one) {
@@ -48,97 +47,150 @@ common::Json UnconfirmedJson(const office::Unconfirmed& one) {
 }
 
 common::Json HolderJson(const office::CertificateHolder& one) {
-  return {
-      {"who", one.who},
-      {"expires", JsonTime(one.expires_us)},
-      {"revoked", one.revoked},
-      {"renewed", !one.revoked && !IsTemporaryCertificate(one.who.substr(one.who.rfind('/') + 1),
-                                                          one.issued_us, one.expires_us)}};
+  return {{"who", one.who},
+          {"expires", JsonTime(one.expires_us)},
+          {"revoked", one.revoked},
+          {"renewed", one.IsRenewed()}};
 }
 
-common::Json EffectiveRightsJson(const office::SiteAccess& site,
-                                 const std::set<std::string>& institutions) {
-  common::Json rights = common::Json::array();
-  for (const std::string& institution : institutions) {
-    for (const EffectiveRights& one : site.rules->RightsOf(institution, site.institution, WallUs()))
-      rights.push_back({{"who", one.who}, {"log", one.log}, {"may", one.may}});
+std::string CaUseLines(const office::CaUse& use) {
+  std::string text =
+      SayLine("  {institution}, key ID {key_id}", use.ca.institution, use.ca.key_id) +
+      SayLine("    created {created:time}, expires {expires:time}", use.ca.created_us,
+              use.ca.expires_us);
+  if (!use.used_by.empty()) text += SayLine("    used by {used_by}", use.used_by);
+  if (!use.perhaps_used_by.empty()) {
+    text += SayLine("    perhaps used by {perhaps_used_by}, which could not be asked",
+                    use.perhaps_used_by);
   }
-  return rights;
+  if (use.distrust_command.empty()) return text;
+  return text + SayLine("    used by no member; to end its access:\n      {command}",
+                        use.distrust_command);
 }
+
+std::string RightsLines(const EffectiveRights& one) {
+  return SayLine("  {who}, log {log}:\n    {may}", one.who, one.log,
+                 one.may.empty() ? std::vector{Say("no rights")} : one.may);
+}
+
+std::string HolderLines(const office::CertificateHolder& one) {
+  std::string text = SayLine("  {who}, valid until {expires:time}", one.who, one.expires_us);
+  if (one.revoked) return text + SayLine("    revoked");
+  if (one.IsRenewed()) return text;
+  return text + SayLine("    issued for less than a year, so it is not renewed");
+}
+
+std::string RevocationLines(const Revocation& one) {
+  std::string text;
+  if (!one.serial.empty()) {
+    text = SayLine("  {who}, serial number {serial}", one.who, one.serial);
+  } else if (one.issued_until_us != 0) {
+    text = SayLine("  {who}, all issued until {issued_until:time}", one.who, one.issued_until_us);
+  }
+  return text + (one.issuer.empty() ? "" : SayLine("    only of the CA {issuer}", one.issuer));
+}
+
+// The time has the form that a line of the CA file needs.
+std::string ReceivedLines(const RevocationFrom& received) {
+  const auto& [one, from] = received;
+  return SayLine("  {who}, from {from}:", one.who, from) +
+         (one.serial.empty() ? SayLine("    all issued until {time}", one.Time())
+                             : SayLine("    serial number {serial}", one.serial));
+}
+
+struct AccessReport {
+  template <class T>
+  using List = std::optional<std::vector<T>>;  // unset: it could not be read
+
+  std::string site, institution;
+  List<office::CaUse> cas;
+  List<EffectiveRights> rights;
+  List<Revocation> revoked;
+  std::vector<office::Unconfirmed> unconfirmed;
+  Msg confirmations;
+  List<RevocationFrom> received;
+  List<office::CertificateHolder> people;
+  List<PageAccount> accounts;
+  std::vector<Msg> warnings;
+  Status error;
+
+  common::Json Json() const {
+    const auto list = [](const auto& items, const auto& make) {
+      return items ? common::ListOf(*items, make) : common::Json();
+    };
+    const auto right = [](const EffectiveRights& one) -> common::Json {
+      return {{"who", one.who}, {"log", one.log}, {"may", one.may}};
+    };
+    const auto account = [](const PageAccount& one) {
+      common::Json json = one.Json();
+      json["log"] = one.log;
+      return json;
+    };
+    const auto warning = [](const Msg& one) -> common::Json { return {{"warning", one}}; };
+    return {{"site", site},
+            {"institution", institution},
+            {"authorities", list(cas, CaUseJson)},
+            {"rights", list(rights, right)},
+            {"revoked", list(revoked, RevocationJson)},
+            {"unconfirmed", common::ListOf(unconfirmed, UnconfirmedJson)},
+            {"received", list(received, ReceivedJson)},
+            {"people", list(people, HolderJson)},
+            {"accounts", list(accounts, account)},
+            {"warnings", common::ListOf(warnings, warning)}};
+  }
+  // A table would be cut to the terminal's width, and hide a right or a part of a key ID.
+  std::string Text() const {
+    std::string text;
+    const auto section = [&text](const std::string& title, const auto& items, const auto& lines) {
+      text += title;
+      if (!items || items->empty()) {
+        text += items ? SayLine("  (none)") : SayLine("  (unknown)");
+        return;
+      }
+      for (const auto& item : *items) text += lines(item);
+    };
+    section(SayLine("CAs that {site} trusts:", site), cas, CaUseLines);
+    section(SayLine("\nRights of certificates that are not revoked (* is any other name):"), rights,
+            RightsLines);
+    section(SayLine("\nPeople whose certificates are recorded here:"), people, HolderLines);
+    section(SayLine("\nRevoked:"), revoked, RevocationLines);
+    text += Say(confirmations);
+    section(SayLine("\nRevoked by other sites, each for its own CA:"), received, ReceivedLines);
+    if (received && !received->empty()) {
+      text += SayLine(
+                  "To delete a mistaken one, add its name, and its time or serial number, to "
+                  "authorities.pem:") +
+              "  # ignore-received NAME TIME\n";
+    }
+    section(SayLine("\nAccounts of the committee's page:"), accounts, [](const PageAccount& one) {
+      return SayLine("  {name}, log {log}: {units}", one.account.name, one.log, one.Sees());
+    });
+    for (const Msg& warning : warnings) text += SayLine("\nWarning: {warning}.", warning);
+    return text;
+  }
+  Status Error() const { return error; }
+};
 
 // The accounts are items of the logs, so only a running node can tell them.
-Result<common::Json> AccountsOfAllLogs(const Context& context, const office::MemberSites& members) {
+Result<std::vector<PageAccount>> AccountsOfAllLogs(const Context& context,
+                                                   const office::MemberSites& members) {
   RETURN_IF_ERROR(members.doubt);
   const office::MemberSite& self = members.sites.front();
-  common::Json accounts = common::Json::array();
+  std::vector<PageAccount> accounts;
   for (const std::string& log : self.logs) {
-    ASSIGN_OR_RETURN(Answer listed,
+    ASSIGN_OR_RETURN(const PageAccounts listed,
                      ListPageAccounts(context.handle.OfLog(log).OfOnlyNode(self.address)));
-    RETURN_IF_ERROR(listed.trouble);
-    for (common::Json& account : listed.json) {
-      account["log"] = log;
-      accounts.push_back(std::move(account));
-    }
+    RETURN_IF_ERROR(listed.error);
+    accounts.insert(accounts.end(), listed.accounts.begin(), listed.accounts.end());
   }
   return accounts;
 }
 
-// A table would be cut to the terminal's width, and hide a right or a part of a key ID.
-std::string AccessText(common::Json json, const Msg& confirmations) {
-  for (common::Json& person : json["people"])
-    person["is_short"] = person["revoked"] == false && person["renewed"] == false;
-  for (common::Json& one : json["received"]) {  // as a line of the CA file needs it
-    if (one["serial"].is_null())
-      one["time"] = one["issued_until"].get<std::string>().substr(0, 19) + "Z";
-  }
-  for (common::Json& right : json["rights"]) {
-    if (right["may"].empty()) right["may"] = Say("no rights");
-  }
-  for (common::Json& account : json["accounts"]) {
-    if (account["all"] == true) account["units"] = Say("all packages");
-  }
-  const auto section = [&json](const Layout& title, const char* key, const Layout& item) {
-    if (json[key].is_null()) return Stack({title, Line("  (unknown)")});
-    return Stack({title, json[key].empty() ? Line("  (none)") : Each(key, item)});
-  };
-  return Stack(
-      {section(Line("CAs that {site} trusts:"), "authorities",
-               Stack({Line("  {institution}, key ID {key_id}"),
-                      Line("    created {created:time}, expires {expires:time}"),
-                      If("used_by", Line("    used by {used_by}")),
-                      If("perhaps_used_by",
-                         Line("    perhaps used by {perhaps_used_by}, which could not be asked")),
-                      If("command",
-                         Line("    used by no member; to end its access:\n      {command}"))})),
-       section(Line("\nRights of certificates that are not revoked (* is any other name):"),
-               "rights", Line("  {who}, log {log}:\n    {may}")),
-       section(
-           Line("\nPeople whose certificates are recorded here:"), "people",
-           Stack({Line("  {who}, valid until {expires:time}"), If("revoked", Line("    revoked")),
-                  If("is_short", Line("    issued for less than a year, so it is not renewed"))})),
-       section(Line("\nRevoked:"), "revoked",
-               Stack({If("serial", Line("  {who}, serial number {serial}")),
-                      If("issued_until", Line("  {who}, all issued until {issued_until:time}")),
-                      If("issuer", Line("    only of the CA {issuer}"))})),
-       Fixed(confirmations),
-       section(
-           Line("\nRevoked by other sites, each for its own CA:"), "received",
-           Stack({Line("  {who}, from {from}:"), If("serial", Line("    serial number {serial}")),
-                  If("time", Line("    all issued until {time}"))})),
-       If("received",
-          Stack({Line("To delete a mistaken one, add its name, and its time or serial number, to "
-                      "authorities.pem:"),
-                 Fixed(std::string("  # ignore-received NAME TIME\n"))})),
-       section(Line("\nAccounts of the committee's page:"), "accounts",
-               Line("  {name}, log {log}: {units}")),
-       Each("warnings", Line("\nWarning: {warning}."))})(json);
-}
-
-Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
+Result<AccessReport> RunAccess(Context* context, const AccessOptions& options) {
   ASSIGN_OR_RETURN(const office::SiteAccess site, office::ReadSiteAccess(options.dir));
-  common::Json warnings = common::Json::array();
-  const auto warn = [&warnings](const Status& found) {
-    if (!found.ok()) warnings.push_back({{"warning", found.what()}});
+  AccessReport report{.site = site.node.name, .institution = site.institution};
+  const auto warn = [&report](const Status& found) {
+    if (!found.ok()) report.warnings.push_back(found.what());
   };
   if (OwnIdentity() == nullptr || options.dir != common::kConfigDir)
     warn(UseTls({site.saved.certificate, "", site.saved.authorities}));
@@ -146,7 +198,11 @@ Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
   for (const TrustedCa& ca : site.cas) institutions.insert(ca.institution);
   const Revocations revoked(site.ca_bundle, institutions);
   const office::MemberSites members = office::FindMemberSites(site);
-  const Result<common::Json> accounts = AccountsOfAllLogs(*context, members);
+  report.cas = office::UsesOfCas(site.cas, members.sites);
+  report.revoked = revoked.list();
+  report.unconfirmed = members.unconfirmed;
+  const auto accounts = AccountsOfAllLogs(*context, members);
+  if (accounts.ok()) report.accounts = *accounts;
   if (IssuerKeyId(members.sites.front().certificate, site.ca_bundle).empty()) {
     warn({Code::kInvalid,
           Msg("{} lacks the node's own CA, so a running node still trusts the earlier CAs",
@@ -156,37 +212,39 @@ Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
   Status damage;
   const auto received = office::ReadReceivedRevocations(site.node, site.ca_bundle, &damage);
   warn(received.ok() ? damage : received.status());
+  if (received.ok()) {
+    report.received.emplace();
+    for (const auto& [issuer, of_ca] : received->by_issuer())
+      report.received->insert(report.received->end(), of_ca.begin(), of_ca.end());
+  }
   const auto holders = office::ListCertificateHolders(site);
   warn(holders.status());
-  Msg confirmations = office::UnconfirmedText(members.unconfirmed);
+  if (holders.ok()) report.people = *holders;
+  report.confirmations = office::UnconfirmedText(members.unconfirmed);
   if (members.unconfirmed.empty() && members.sites.size() > 1 &&
       !RevocationsToSend(revoked, site.institution).empty()) {
-    confirmations =
+    report.confirmations =
         members.omits_hub_nodes
             ? Msg("All members have confirmed the revocations of {}, except those of the hub's "
                   "other nodes.",
                   {site.institution})
             : Msg("All members have confirmed the revocations of {}.", {site.institution});
-    confirmations += Msg::Plain("\n");
+    report.confirmations += Msg::Plain("\n");
   }
-  if (site.rules.ok()) warn(site.rules->mistake());
+  report.error =
+      site.rules.status().Prepend(Msg("a running node still applies the earlier rights"));
+  if (site.rules.ok()) {
+    warn(site.rules->mistake());
+    report.rights.emplace();
+    for (const std::string& institution : institutions) {
+      std::ranges::copy(site.rules->RightsOf(institution, site.institution, WallUs()),
+                        std::back_inserter(*report.rights));
+    }
+  }
   warn(members.doubt.ok() ? accounts.status()
                           : members.doubt.Prepend(Msg(
                                 "the node could not be asked, so each peer counts as a member")));
-  return Answer{
-      {{"site", site.node.name},
-       {"institution", site.institution},
-       {"authorities", common::ListOf(office::UsesOfCas(site.cas, members.sites), CaUseJson)},
-       {"rights", site.rules.ok() ? EffectiveRightsJson(site, institutions) : common::Json()},
-       {"revoked", common::ListOf(revoked.list(), RevocationJson)},
-       {"unconfirmed", common::ListOf(members.unconfirmed, UnconfirmedJson)},
-       {"received", received.ok() ? ReceivedJson(*received) : common::Json()},
-       {"people", holders.ok() ? common::ListOf(*holders, HolderJson) : common::Json()},
-       {"accounts", accounts.ok() ? *accounts : common::Json()},
-       {"warnings", warnings}},
-      [confirmations](const common::Json& json) { return AccessText(json, confirmations); },
-      kExitOk,
-      site.rules.status().Prepend(Msg("a running node still applies the earlier rights"))};
+  return report;
 }
 
 }  // namespace

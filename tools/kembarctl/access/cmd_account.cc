@@ -18,7 +18,7 @@
 #include "tools/copies/import/mailed_text.h"
 #include "tools/copies/import/text.h"
 #include "tools/kembarctl/access/access.h"
-#include "tools/kembarctl/access/page_commands.h"
+#include "tools/office/site/site_files.h"
 #include "tools/office/site/this_server.h"
 #include "tools/restore/plan/cut.h"
 
@@ -123,7 +123,33 @@ Result<uint64_t> CountSeenPackages(Context* context, const Account& account) {
   return seen;
 }
 
-Result<Answer> RunAccountAdd(Context* context, const AccountOptions& options) {
+struct AccountAdded {
+  Account account;
+  std::string log, page;
+  uint64_t packages = 0;
+  std::string password;  // empty: the operator has chosen it
+
+  common::Json Json() const {
+    return {{"name", account.name},
+            {"log", log},
+            {"all", account.all},
+            {"units", account.units},
+            {"packages", packages},
+            {"password", common::OrNull(!password.empty(), password)},
+            {"page", common::OrNull(!page.empty(), page)}};
+  }
+  std::string Text() const {
+    std::string text =
+        SayLine("{name} can log in at every site, and sees {packages} {package|packages}.",
+                account.name, packages);
+    if (!page.empty()) text += SayLine("The committee's page: {page}", page);
+    if (!password.empty())
+      text += SayLine("The password, which is shown only now: {password}", password);
+    return text;
+  }
+};
+
+Result<AccountAdded> RunAccountAdd(Context* context, const AccountOptions& options) {
   const auto is_blank = [](const std::string& unit) {
     return unit.find_first_not_of(' ') == std::string::npos || !IsUtf8(unit);
   };
@@ -149,21 +175,20 @@ Result<Answer> RunAccountAdd(Context* context, const AccountOptions& options) {
   const std::string payload = EncodeAccount(account);
   RETURN_IF_ERROR(DecodeAccount(account.name, payload).status());
   RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, payload).status());
-  const std::string address = office::PageAddressIn(common::kConfigDir);
-  return Answer{
-      {{"name", account.name},
-       {"log", context->handle.log()},
-       {"all", account.all},
-       {"units", account.units},
-       {"packages", packages},
-       {"password", common::OrNull(made, password)},
-       {"page", common::OrNull(!address.empty(), address)}},
-      Stack({Line("{name} can log in at every site, and sees {packages} {package|packages}."),
-             If("page", Line("The committee's page: {page}")),
-             If("password", Line("The password, which is shown only now: {password}"))})};
+  return AccountAdded{account, context->handle.log(), office::PageAddressIn(common::kConfigDir),
+                      packages, made ? password : ""};
 }
 
-Result<Answer> RunAccountRemove(Context* context, const AccountOptions& options) {
+struct AccountRemoved {
+  std::string name, log;
+
+  common::Json Json() const { return {{"name", name}, {"log", log}}; }
+  std::string Text() const {
+    return SayLine("{name} cannot log in any more, and is logged out.", name);
+  }
+};
+
+Result<AccountRemoved> RunAccountRemove(Context* context, const AccountOptions& options) {
   ASSIGN_OR_RETURN(const std::string name, AccountName(options.name));
   RETURN_IF_ERROR(context->handle.Open());
   RETURN_IF_ERROR(RequirePerson());
@@ -177,11 +202,10 @@ Result<Answer> RunAccountRemove(Context* context, const AccountOptions& options)
   draft.set_package(kNoPackage);
   draft.set_item(kAccountPrefix + name);
   RETURN_IF_ERROR(context->handle.Append(std::move(draft)).status());
-  return Answer{{{"name", name}, {"log", context->handle.log()}},
-                Line("{name} cannot log in any more, and is logged out.")};
+  return AccountRemoved{name, context->handle.log()};
 }
 
-Result<Answer> RunAccountList(Context* context) { return ListPageAccounts(context->handle); }
+Result<PageAccounts> RunAccountList(Context* context) { return ListPageAccounts(context->handle); }
 
 // ---- page --------------------------------------------------------------------------------------
 
@@ -237,32 +261,41 @@ Status RequireTablesOfPage(Context* context, const PageSettings& given) {
                         {given.stages.substr(colon + 1)});
 }
 
-Answer AnswerOfPage(const PageSettings& settings) {
-  const std::string address = office::PageAddressIn(common::kConfigDir);
-  return {
-      {{"page", common::OrNull(!address.empty(), address)},
-       {"office", settings.office},
-       {"calls", settings.calls},
-       {"tenders", settings.tenders},
-       {"schedules", settings.schedules},
-       {"stages", settings.stages},
-       {"zone", settings.zone},
-       {"hide_names", settings.hide_names}},
-      Stack({If("page", Line("The committee's page: {page}")),
-             If("office", Line("Office: {office}")), Each("calls", Line("Whom to call: {}")),
-             Each("tenders", Line("Codes of tenders: {}")), Each("schedules", Line("Schedule: {}")),
-             If("stages", Line("Names of stages: {stages}")),
-             If("zone", Line("Zone of the schedules: {zone}")),
-             If("hide_names", Line("The page hides the names of files."))})};
-}
+struct PageSetup {
+  PageSettings settings;
+  std::string page;
 
-Result<Answer> RunPageShow(Context* context) {
+  common::Json Json() const {
+    return {{"page", common::OrNull(!page.empty(), page)},
+            {"office", settings.office},
+            {"calls", settings.calls},
+            {"tenders", settings.tenders},
+            {"schedules", settings.schedules},
+            {"stages", settings.stages},
+            {"zone", settings.zone},
+            {"hide_names", settings.hide_names}};
+  }
+  std::string Text() const {
+    std::string text;
+    if (!page.empty()) text += SayLine("The committee's page: {page}", page);
+    if (!settings.office.empty()) text += SayLine("Office: {office}", settings.office);
+    for (const std::string& one : settings.calls) text += SayLine("Whom to call: {}", one);
+    for (const std::string& one : settings.tenders) text += SayLine("Codes of tenders: {}", one);
+    for (const std::string& one : settings.schedules) text += SayLine("Schedule: {}", one);
+    if (!settings.stages.empty()) text += SayLine("Names of stages: {stages}", settings.stages);
+    if (!settings.zone.empty()) text += SayLine("Zone of the schedules: {zone}", settings.zone);
+    if (settings.hide_names) text += SayLine("The page hides the names of files.");
+    return text;
+  }
+};
+
+Result<PageSetup> RunPageShow(Context* context) {
   RETURN_IF_ERROR(context->handle.Open());
   ASSIGN_OR_RETURN(const PageSettings settings, SettingsOfPage(context));
-  return AnswerOfPage(settings);
+  return PageSetup{settings, office::PageAddressIn(common::kConfigDir)};
 }
 
-Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
+Result<PageSetup> RunPageSet(Context* context, const PageOptions& options) {
   const PageSettings& given = options.given;
   if (given == PageOptions().given && options.file_names.empty() && !options.reset) {
     return WrongUsage(Msg("say what is to be changed"), Msg("kembarctl page set --help"));
@@ -285,35 +318,45 @@ Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
   std::erase(settings.calls, "");
   RETURN_IF_ERROR(
       context->handle.Put(kNoPackage, kPageSettingsItem, EncodePageSettings(settings)).status());
-  return AnswerOfPage(settings);
+  return PageSetup{settings, office::PageAddressIn(common::kConfigDir)};
 }
 
 }  // namespace
 
-Result<Answer> ListPageAccounts(const client::LogHandle& handle) {
+common::Json PageAccount::Json() const {
+  return {{"name", account.name},
+          {"all", account.all},
+          {"units", account.units},
+          {"time", JsonTime(made_us)},
+          {"by", made_by}};
+}
+
+common::Json PageAccount::Sees() const {
+  return account.all ? common::Json(Say("all packages")) : common::Json(account.units);
+}
+
+std::string PageAccounts::Text() const {
+  const auto row = [](const PageAccount& one) {
+    return Columns(one.account.name, one.Sees(), one.made_us);
+  };
+  return SayTable("ACCOUNT {name} | SEES {units} | MADE {time:time}", accounts, row) +
+         SayLine("{:size} {account|accounts}", accounts.size());
+}
+
+Result<PageAccounts> ListPageAccounts(const client::LogHandle& handle) {
   RETURN_IF_ERROR(handle.Open());
   ASSIGN_OR_RETURN(const auto items, ItemsOfPersons(handle, kAccountPrefix));
-  common::Json list = common::Json::array();
-  Status trouble;
+  PageAccounts list;
   for (const auto& [item, record] : items) {
     const auto account = DecodeAccount(item.substr(sizeof kAccountPrefix - 1), record.payload);
     if (!account.ok()) {
-      trouble = account.status().WithHint(Msg("kembarctl account remove"));
+      list.error = account.status().WithHint(Msg("kembarctl account remove"));
       continue;
     }
-    list.push_back({{"name", account->name},
-                    {"all", account->all},
-                    {"units", account->units},
-                    {"time", JsonTime(RecordTime(record))},
-                    {"by", record.source.substr(sizeof kPersonSource - 1)}});
+    list.accounts.push_back({*account, handle.log(), record.source.substr(sizeof kPersonSource - 1),
+                             RecordTime(record)});
   }
-  const Layout table = [](common::Json accounts) {
-    for (common::Json& account : accounts) {
-      if (account["all"] == true) account["units"] = Say("all packages");
-    }
-    return Rows("ACCOUNT {name} | SEES {units} | MADE {time:time}")(accounts);
-  };
-  return Answer{list, Stack({table, Line("{:size} {account|accounts}")}), kExitOk, trouble};
+  return list;
 }
 
 void AddAccountCommands(CommandLine* line) {

@@ -18,11 +18,10 @@
 #include "replicator/health/diagnosis/local_faults.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/verdict_facts.h"
-#include "tools/kembarctl/access/page_commands.h"
 #include "tools/kembarctl/copies/cmd_archive.h"
 #include "tools/kembarctl/setup/doctor_text.h"
 #include "tools/kembarctl/setup/setup.h"
-#include "tools/kembarctl/status/status_recovery.h"
+#include "tools/kembarctl/status/cmd_status.h"
 #include "tools/kembarctl/terminal/screen.h"
 #include "tools/office/move/doubt_evidence.h"
 #include "tools/office/site/addresses.h"
@@ -121,7 +120,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         run_(std::max(kChecksUsualMs,
                       context->globals.has_timeout ? context->handle.timeout().count() : 0)) {}
 
-  Result<Answer> Run() {
+  Result<DoctorReport> Run() {
     AddServices();
     AddCertificate();
     AddSites();
@@ -133,7 +132,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     // A server may do nothing but write the archive.
     if (run_.ResultsOf(of_services_).empty() && run_.HasEnded(node_.own))
       return office::NotSetUpIn(dir_);
-    return AnswerOf(std::move(checks));
+    return ReportOf(std::move(checks));
   }
 
  private:
@@ -229,13 +228,13 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
                       .program = "kembar-agent"},
                      [this, symptoms] {
                        const Results checks = run_.ResultsOf(symptoms);
-                       if (HasTrouble(checks))
+                       if (HasFault(checks))
                          in_postgres_ = office::DiagnosePostgres(agent_file_, checks);
                        return Results();
                      });
   }
 
-  // They are read at once, because the trouble that makes them matter may be found last.
+  // They are read at once, because the fault that makes them matter may be found last.
   void AddLogs() {
     const CheckSpec spec{.what = "log", .awaited = {Awaited::kPath, dir_}, .only_warns = true};
     server_log_ = Add(spec, [this] {
@@ -249,7 +248,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   }
 
   // A long transaction or a busy PostgreSQL is no fault while everything works.
-  bool HasTrouble(const Results& checks) const {
+  bool HasFault(const Results& checks) const {
     return !run_.HasEnded(sites_) || !view_.ok() || !view_->verdict.safe ||
            std::ranges::any_of(checks, [](const CheckResult& check) { return !check.result.ok(); });
   }
@@ -322,7 +321,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     return {};
   }
 
-  Answer AnswerOf(Results checks) const {
+  DoctorReport ReportOf(Results checks) const {
     const std::vector<LocalFault> in_postgres = Reconcile(&checks);
     const Result<common::LogView> view = View();
     std::vector<NextStep> steps = DoctorSteps(view, context_->globals.here, checks, in_postgres);
@@ -333,21 +332,13 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         check.result = found.WithHint({});
     }
     for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
-    if (HasTrouble(checks)) {
+    if (HasFault(checks)) {
       if (run_.HasEnded(server_log_)) std::ranges::copy(in_server_log_, std::back_inserter(checks));
       if (run_.HasEnded(journals_)) std::ranges::copy(in_journals_, std::back_inserter(checks));
     }
-    common::Json in_doubt = common::Json::array();
-    std::string doubts;
-    for (const office::DoubtEvidence& evidence :
-         run_.HasEnded(doubt_) ? doubts_ : std::vector<office::DoubtEvidence>()) {
-      in_doubt.push_back(office::DoubtEvidenceJson(evidence));
-      doubts += "\n" + Say(office::DoubtEvidenceText(evidence));
-      office::AddLikelyPlaces(evidence, &steps);
-    }
-    Answer answer = DoctorAnswer(view, checks, doubts, steps);
-    answer.json["in_doubt"] = std::move(in_doubt);
-    return answer;
+    auto doubts = run_.HasEnded(doubt_) ? doubts_ : std::vector<office::DoubtEvidence>();
+    for (const office::DoubtEvidence& evidence : doubts) office::AddLikelyPlaces(evidence, &steps);
+    return {view, std::move(checks), std::move(steps), std::move(doubts)};
   }
 
   Context* const context_;
@@ -380,7 +371,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   office::AddressFindings of_addresses_;
 };
 
-Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
+Result<DoctorReport> RunDoctor(Context* context, const DoctorOptions& options) {
   return std::make_shared<Doctor>(context, options.dir)->Run();
 }
 

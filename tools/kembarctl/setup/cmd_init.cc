@@ -16,7 +16,6 @@
 #include "node/service/own_address.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/access/access.h"
-#include "tools/kembarctl/access/page_commands.h"
 #include "tools/kembarctl/setup/ask_receivers.h"
 #include "tools/kembarctl/setup/setup.h"
 #include "tools/office/site/join.h"
@@ -130,10 +129,88 @@ Status AskAll(Context* context, InitOptions* site) {
   return AskCode(*context, site);
 }
 
+std::string MoveCaKeyLine(const std::string& dir) {
+  return SayLine("Move {dir}/authority.key to a disk that you keep offline.", dir);
+}
+
+// A hub, or a site that waits for its log from a copy.
+struct UnjoinedSite {
+  std::string site, log, dir;
+  bool hub = false;
+
+  common::Json Json() const {
+    if (hub) return {{"site", site}, {"dir", dir}};
+    return {{"site", site}, {"log", log}, {"dir", dir}};
+  }
+  std::string Text() const {
+    if (hub) {
+      return SayLine("{site} is a hub, and waits for its offices.", site) + MoveCaKeyLine(dir) +
+             NextText("sudo kembarctl invite NAME");
+    }
+    return SayLine("{site} is set up, and waits for the log {log} from a copy.", site, log) +
+           MoveCaKeyLine(dir) + NextText("sudo kembarctl archive restore --help");
+  }
+};
+
+// A new server that has joined another.
+struct JoinedServer {
+  JoinedSites sites;
+  std::string page;
+  bool replaces = false, hub = false, may_protect = false;
+
+  common::Json Json() const {
+    common::Json json = sites.Json();
+    json["page"] = page;
+    return json;
+  }
+  std::string Summary() const {
+    return sites.Summary() + SayLine("The committee's page: {page}", page) +
+           SayLine("A person gets an account with: sudo kembarctl account add NAME --all") +
+           MoveCaKeyLine(sites.dir);
+  }
+  std::string Text() const {
+    if (!replaces)
+      return Summary() + NextText(may_protect ? "sudo kembarctl protect" : "sudo kembarctl doctor");
+    const std::string& site = sites.site;
+    const std::string text =
+        Summary() +
+        SayLine("{site} has no data yet. kembarctl status shows what has arrived.", site);
+    if (!hub)
+      return text + SayLine("If SPSE is to run here: sudo kembarctl takeover --to {site}", site);
+    return text +
+           SayLine(
+               "{site} is a hub again. If it had a bucket, take that now, or all documents "
+               "are sent over the network again.",
+               site) +
+           SayLine("Go on with docs/more/hub.md, \"The hub is lost\".");
+  }
+};
+
+// The end of an `init` that has gone on with `protect`. The summary of the join is printed already.
+struct ProtectionAfterJoin {
+  JoinedServer joined;
+  std::optional<ProtectionReport> done = {};  // unset: nobody has agreed, or `error` says why
+  Status error = {};
+
+  common::Json Json() const {
+    common::Json json = joined.Json();
+    if (done) json.update(done->Json());
+    return json;
+  }
+  std::string Text() const {
+    if (done) return done->Text();
+    return (error.ok() ? SayLine("Warning: SPSE is not protected yet.") : "") +
+           NextText("sudo kembarctl protect");
+  }
+  int ExitCode() const { return done ? done->ExitCode() : kExitOk; }
+  Status Error() const { return error; }
+};
+
 // Goes on with `protect`. The sites are joined in any case, so it is not a failure of `init` if
 // nobody agrees to the plan.
-Answer ProtectAfterJoin(Context* context, const InitOptions& given, const std::string& address,
-                        common::Json json, const std::function<void()>& ask_receivers) {
+ProtectionAfterJoin ProtectAfterJoin(Context* context, const InitOptions& given,
+                                     const std::string& address, const JoinedServer& joined,
+                                     const std::function<void()>& ask_receivers) {
   const client::LogHandle handle = context->handle.OfNodes(address);
   const office::RecordedSources named{given.recorded.database, given.recorded.documents,
                                       /*port=*/""};
@@ -142,19 +219,16 @@ Answer ProtectAfterJoin(Context* context, const InitOptions& given, const std::s
   if (!agreed.ok()) {
     Note(agreed.status().ToMsg());
     ask_receivers();
-    return {json, Stack({Line("Warning: SPSE is not protected yet."),
-                         Fixed(NextText("sudo kembarctl protect"))})};
+    return {joined};
   }
   bool started = false;
-  const Result<Answer> done = ProtectAndCheck(context, *agreed, [&] {
+  const Result<ProtectionReport> done = ProtectAndCheck(context, *agreed, [&] {
     started = true;
     ask_receivers();
   });
   if (!started) ask_receivers();
-  if (!done.ok())
-    return {json, Fixed(NextText("sudo kembarctl protect")), kExitFailed, done.status()};
-  json.update(done->json);
-  return {json, done->layout, done->code};
+  if (!done.ok()) return {.joined = joined, .error = done.status()};
+  return {joined, *done};
 }
 
 Status CheckInitOptions(const InitOptions& given) {
@@ -169,16 +243,6 @@ Status CheckInitOptions(const InitOptions& given) {
       Msg("leave it out, and write the receivers into {}", {given.dir + "/notify.toml"}));
 }
 
-Layout AfterReplacement(const InitOptions& site) {
-  const Layout empty = Line("{site} has no data yet. kembarctl status shows what has arrived.");
-  if (!site.hub)
-    return Stack({empty, Line("If SPSE is to run here: sudo kembarctl takeover --to {site}")});
-  return Stack({empty,
-                Line("{site} is a hub again. If it had a bucket, take that now, or all documents "
-                     "are sent over the network again."),
-                Line("Go on with docs/more/hub.md, \"The hub is lost\".")});
-}
-
 Result<Answer> RunInit(Context* context, const InitOptions& given) {
   RETURN_IF_ERROR(CheckInitOptions(given));
   InitOptions site = given;
@@ -189,7 +253,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   if (error) return FileError(Msg("cannot use {}", {site.dir}), error);
   if (office::IsConfigured(site.dir) && !site.join.empty()) {
     RETURN_IF_ERROR(AskCode(*context, &site));
-    return JoinFromRunningSite(context, site.dir, site.join, site.code, site.allowed);
+    return AnswerOf(JoinFromRunningSite(context, site.dir, site.join, site.code, site.allowed));
   }
   // SetUpSite refuses a server that is set up, whatever the answers would be.
   if (!office::IsConfigured(site.dir)) RETURN_IF_ERROR(AskAll(context, &site));
@@ -206,36 +270,19 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   // This is the last question, because scripts answer the others in their order.
   const auto ask_receivers = [&] { AskForReceivers(context->terminal, site, other); };
   if (!protects) ask_receivers();
-  if (given.hub) {
-    return Answer{{{"site", site.site}, {"dir", site.dir}},
-                  Stack({Line("{site} is a hub, and waits for its offices."),
-                         Line("Move {dir}/authority.key to a disk that you keep offline."),
-                         Fixed(NextText("sudo kembarctl invite NAME"))})};
-  }
-  if (site.alone) {
-    return Answer{{{"site", site.site}, {"log", site.log}, {"dir", site.dir}},
-                  Stack({Line("{site} is set up, and waits for the log {log} from a copy."),
-                         Line("Move {dir}/authority.key to a disk that you keep offline."),
-                         Fixed(NextText("sudo kembarctl archive restore --help"))})};
-  }
+  if (given.hub || site.alone)
+    return AnswerOf(UnjoinedSite{site.site, site.log, site.dir, given.hub});
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
-  const common::Json json = {
-      {"site", site.site}, {"other", other.name()}, {"other_institution", institution},
-      {"log", site.log},   {"dir", site.dir},       {"page", office::PageAddressIn(site.dir)}};
-  const Layout joined =
-      Stack({Line("{site} and {other} are joined, for the log {log}."),
-             Line("{other} belongs to the institution {other_institution}."),
-             Line("The committee's page: {page}"),
-             Line("A person gets an account with: sudo kembarctl account add NAME --all"),
-             Line("Move {dir}/authority.key to a disk that you keep offline.")});
-  if (site.replaces) return Answer{json, Stack({joined, AfterReplacement(site)})};
-  if (!protects) {
-    const char* const next = may_protect ? "protect" : "doctor";
-    return Answer{json, Stack({joined, Fixed(NextText(std::string("sudo kembarctl ") + next))})};
-  }
+  const JoinedServer joined{{site.site, other.name(), institution, site.log, site.dir},
+                            office::PageAddressIn(site.dir),
+                            site.replaces,
+                            site.hub,
+                            may_protect};
+  if (site.replaces || !protects) return AnswerOf(joined);
   // This is said now, because the person may not wait for the end of the initial sync.
-  NoteText(joined(json));
-  return ProtectAfterJoin(context, given, LocalAddressOf(site.listen), json, ask_receivers);
+  NoteText(joined.Summary());
+  return AnswerOf(
+      ProtectAfterJoin(context, given, LocalAddressOf(site.listen), joined, ask_receivers));
 }
 
 }  // namespace

@@ -117,16 +117,25 @@ void ShowInvitation(const Context& context, const office::SiteFiles& site, const
     command += " --institution " + peer->second.institution;
   }
   const bool office = plan.kind == v1::Welcome::KIND_OFFICE;
-  const common::Json json = {{"site", plan.name},  {"office", office},   {"logs", plan.logs},
-                             {"address", address}, {"command", command}, {"code", code}};
-  Layout becomes = office
-                       ? Line("{site} brings a log of its own, and this site keeps a copy of it.")
-                       : Line("{site} becomes a site of the log {logs}, and gets all its data.");
-  if (plan.kind == v1::Welcome::KIND_KNOWN_SITE)
-    becomes = Line("{site} may join again, for the log {logs}.");
-  const Layout layout = Stack({becomes, Line("At {site}, within an hour:"), Line("  {command}"),
-                               Line("It asks for this code:  {code}")});
-  Print(context.globals.output == "json" ? common::Dump(json) + "\n" : layout(json));
+  if (context.globals.output == "json") {
+    Print(common::Dump({{"site", plan.name},
+                        {"office", office},
+                        {"logs", plan.logs},
+                        {"address", address},
+                        {"command", command},
+                        {"code", code}}) +
+          "\n");
+  } else {
+    const std::string becomes =
+        office ? SayLine("{site} brings a log of its own, and this site keeps a copy of it.",
+                         plan.name)
+        : plan.kind == v1::Welcome::KIND_KNOWN_SITE
+            ? SayLine("{site} may join again, for the log {logs}.", plan.name, plan.logs)
+            : SayLine("{site} becomes a site of the log {logs}, and gets all its data.", plan.name,
+                      plan.logs);
+    Print(becomes + SayLine("At {site}, within an hour:", plan.name) +
+          SayLine("  {command}", command) + SayLine("It asks for this code:  {code}", code));
+  }
   Note(Msg("Waiting for {}. The port of {} must be open for it.", {plan.name, address}));
 }
 
@@ -281,10 +290,10 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   ReportOldAccess(options.dir, site, other, is_new_server);
   if (replacement.failed_over()) {
     Note(Msg("Next, at the new server: sudo kembarctl takeover --to {}", {other.name()}));
-    return Answer{};
+    return Answer();
   }
   Note(Msg("Next: {}", {"kembarctl --log " + settled.logs.front() + " status"}));
-  return Answer{};
+  return Answer();
 }
 
 // The new server of a lost site may be the one that invites. But it would not offer a log that has
@@ -317,9 +326,27 @@ Result<bool> AreRightsUndecided(const office::SiteFiles& site, const office::Joi
 
 }  // namespace
 
-Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
-                                   const std::string& address, const std::string& code,
-                                   const std::string& allowed) {
+common::Json JoinedSites::Json() const {
+  return {{"site", site},
+          {"other", other},
+          {"other_institution", other_institution},
+          {"log", log},
+          {"dir", dir}};
+}
+
+std::string JoinedSites::Summary() const {
+  return SayLine("{site} and {other} are joined, for the log {log}.", site, other, log) +
+         SayLine("{other} belongs to the institution {other_institution}.", other,
+                 other_institution);
+}
+
+std::string JoinedSites::Text() const {
+  return Summary() + NextText("kembarctl --log " + log + " status");
+}
+
+Result<JoinedSites> JoinFromRunningSite(Context* context, const std::string& dir,
+                                        const std::string& address, const std::string& code,
+                                        const std::string& allowed) {
   ASSIGN_OR_RETURN(const client::LogHandle own, office::OpenSite(context->handle, dir));
   ASSIGN_OR_RETURN(const v1::StatusResponse here, office::AskOwnNode(own));
   ASSIGN_OR_RETURN(const office::SiteFiles site, office::ReadSiteFiles(dir));
@@ -368,14 +395,7 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
   }
   ReportOldAccess(dir, site, joined.site, /*is_new_server=*/false);
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
-  return Answer{{{"site", site.name},
-                 {"other", other},
-                 {"other_institution", institution},
-                 {"log", joined.log},
-                 {"dir", dir}},
-                Stack({Line("{site} and {other} are joined, for the log {log}."),
-                       Line("{other} belongs to the institution {other_institution}."),
-                       Fixed(NextText("kembarctl --log " + joined.log + " status"))})};
+  return JoinedSites{site.name, other, institution, joined.log, dir};
 }
 
 void AddInviteCommand(CommandLine* line) {

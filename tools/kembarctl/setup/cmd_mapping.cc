@@ -32,29 +32,41 @@ Result<common::Application> ApplicationOf(const MappingOptions& options) {
   return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
 }
 
-common::Json ProposalJson(const propose::Proposal& proposal) {
-  const auto rule = [](const propose::ProposedRule& one) -> common::Json {
-    return {{"kind", one.kind}, {"table", one.table}, {"evidence", one.evidence}};
-  };
-  const auto table = [](const propose::UnassignedTable& one) -> common::Json {
-    return {{"table", one.table}, {"rows", one.rows}, {"why", one.why}};
-  };
-  const auto folder = [](const propose::UnassignedFiles& one) -> common::Json {
-    return {{"folder", one.folder},
-            {"files", one.files},
-            {"named", one.named},
-            {"examples", one.examples}};
-  };
-  return {{"mapping", proposal.text},
-          {"rules", common::ListOf(proposal.rules, rule)},
-          {"doubtful_rules", common::ListOf(proposal.doubtful, rule)},
-          {"notes", proposal.notes},
-          {"tables", proposal.tables_in_all},
-          {"files", proposal.files_in_all},
-          {"files_assigned", proposal.files_assigned},
-          {"unassigned_tables", common::ListOf(proposal.tables, table)},
-          {"unassigned_files", common::ListOf(proposal.folders, folder)}};
-}
+struct ProposalReport {
+  propose::Proposal proposal;
+  double seconds = 0;
+
+  common::Json Json() const {
+    const auto rule = [](const propose::ProposedRule& one) -> common::Json {
+      return {{"kind", one.kind}, {"table", one.table}, {"evidence", one.evidence}};
+    };
+    const auto table = [](const propose::UnassignedTable& one) -> common::Json {
+      return {{"table", one.table}, {"rows", one.rows}, {"why", one.why}};
+    };
+    const auto folder = [](const propose::UnassignedFiles& one) -> common::Json {
+      return {{"folder", one.folder},
+              {"files", one.files},
+              {"named", one.named},
+              {"examples", one.examples}};
+    };
+    return {{"mapping", proposal.text},
+            {"rules", common::ListOf(proposal.rules, rule)},
+            {"doubtful_rules", common::ListOf(proposal.doubtful, rule)},
+            {"notes", proposal.notes},
+            {"tables", proposal.tables_in_all},
+            {"files", proposal.files_in_all},
+            {"files_assigned", proposal.files_assigned},
+            {"unassigned_tables", common::ListOf(proposal.tables, table)},
+            {"unassigned_files", common::ListOf(proposal.folders, folder)},
+            {"seconds", seconds}};
+  }
+  std::string Text() const { return proposal.text; }
+  Status Error() const {
+    if (proposal.has_packages) return {};
+    return {Code::kNotFound, Msg("no table looks like a table of packages"),
+            Msg("name one tender with --example")};
+  }
+};
 
 // The command only prints, and scripts name examples. So where nobody can be asked, the example
 // counts, unless it leaves the packages without any file.
@@ -95,7 +107,7 @@ Status WarnOfLostChoices(const propose::Survey& survey, const mapping::Mapping& 
   return {};
 }
 
-Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options) {
+Result<ProposalReport> RunMappingPropose(Context* context, const MappingOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const common::Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const mapping::Mapping given, office::ReadMappingFile(options.file));
@@ -127,46 +139,43 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
       !has_example) {
     Note(Msg("If these packages are no tenders, name one tender with --example."));
   }
-  Answer answer;
-  if (!proposal.has_packages) {
-    answer.trouble = Status(Code::kNotFound, Msg("no table looks like a table of packages"),
-                            Msg("name one tender with --example"));
-  }
-  if (context->globals.output == "json") {
-    answer.json = ProposalJson(proposal);
-    answer.json["seconds"] = SecondsSince(start_ns);
-  } else {
-    Print(proposal.text);  // a layout would fold its lines
-  }
-  return answer;
+  return ProposalReport{std::move(proposal), SecondsSince(start_ns)};
 }
 
-bool IsFaultOfMapping(const CheckResult& one) { return !one.result.ok(); }
+struct MappingCheckReport {
+  office::MappingFindings found;
+  std::string file;
 
-Result<std::vector<CheckResult>> FindingsOfMapping(propose::Survey* survey,
-                                                   const mapping::Mapping& mapping,
-                                                   bool has_uploads, propose::MappingGap* gap) {
-  ASSIGN_OR_RETURN(std::vector<CheckResult> findings,
-                   propose::CheckMapping(survey, mapping, has_uploads));
-  if (std::ranges::any_of(findings, IsFaultOfMapping)) return findings;
-  ASSIGN_OR_RETURN(std::vector<Msg> doubts, propose::DoubtMapping(survey, mapping));
-  ASSIGN_OR_RETURN(*gap, propose::FindMappingGap(survey, mapping));
-  if (!gap->files.empty()) doubts.push_back(gap->ToMsg());
-  for (const Msg& doubt : doubts) findings.push_back({"mapping", {}, {Code::kInvalid, doubt}});
-  return findings;
-}
+  static Msg TextOf(const CheckResult& one) {
+    return (one.result.ok() ? one.warning : one.result).what();
+  }
+  common::Json Json() const {
+    const auto finding = [](const CheckResult& one) -> common::Json {
+      return {{"fault", !one.result.ok()}, {"text", TextOf(one)}};
+    };
+    return {{"findings", common::ListOf(found.checks, finding)}};
+  }
+  std::string Text() const {
+    if (found.checks.empty()) return SayLine("The mapping fits the database and the files.");
+    std::string text;
+    for (const CheckResult& one : found.checks)
+      text += SayLine("Warning: the mapping does not fit: {text}.", TextOf(one));
+    return text + NextText(Say(office::HowToReplaceMapping(file)));
+  }
+  int ExitCode() const { return found.HasFault() ? kExitFailed : kExitOk; }
+};
 
-Result<Answer> RunMappingCheck(Context* context, const MappingOptions& options) {
+Result<MappingCheckReport> RunMappingCheck(Context* context, const MappingOptions& options) {
   ASSIGN_OR_RETURN(const common::Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const mapping::Mapping mapping, office::ReadMappingFile(options.file));
   ASSIGN_OR_RETURN(const auto survey,
                    office::OpenSurvey(application, propose::TablesOfMapping(mapping)));
   RETURN_IF_ERROR(office::CheckColumnNames(*survey, mapping));
   const bool has_uploads = !application.dir.empty();
-  propose::MappingGap gap;
-  ASSIGN_OR_RETURN(std::vector<CheckResult> findings,
-                   FindingsOfMapping(survey.get(), mapping, has_uploads, &gap));
-  if (std::ranges::none_of(findings, IsFaultOfMapping) && context->terminal.CanAsk()) {
+  ASSIGN_OR_RETURN(office::MappingFindings found,
+                   office::FindingsOfMapping(survey.get(), mapping, has_uploads));
+  const propose::MappingGap& gap = found.gap;
+  if (!found.HasFault() && context->terminal.CanAsk()) {
     if (!gap.files.empty()) Note(Msg("warning: {}", {gap.ToMsg()}));
     ASSIGN_OR_RETURN(
         const mapping::Mapping offered,
@@ -176,25 +185,16 @@ Result<Answer> RunMappingCheck(Context* context, const MappingOptions& options) 
     if (!answer.text.empty()) {
       RETURN_IF_ERROR(ReplaceMapping(options.file, answer.text));
       ASSIGN_OR_RETURN(const mapping::Mapping written, office::ReadMappingFile(options.file));
-      ASSIGN_OR_RETURN(findings, FindingsOfMapping(survey.get(), written, has_uploads, &gap));
+      ASSIGN_OR_RETURN(found, office::FindingsOfMapping(survey.get(), written, has_uploads));
     }
     if (answer.verdict == MappingVerdict::kDifferent) {
-      findings.push_back({"mapping", {Code::kInvalid, Msg("the application shows other files")}});
+      found.checks.push_back(
+          {"mapping", {Code::kInvalid, Msg("the application shows other files")}});
     }
   } else if (!gap.files.empty()) {
     Note(Msg("At a terminal, and without --yes, this command offers the missing rules."));
   }
-  const common::Json listed = common::ListOf(findings, [](const CheckResult& one) -> common::Json {
-    return {{"fault", !one.result.ok()},
-            {"text", (one.result.ok() ? one.warning : one.result).what()}};
-  });
-  const common::Json json = {{"findings", listed}};
-  if (findings.empty()) return Answer{json, Line("The mapping fits the database and the files.")};
-  const bool fault = std::ranges::any_of(findings, IsFaultOfMapping);
-  return Answer{json,
-                Stack({Each("findings", Line("Warning: the mapping does not fit: {text}.")),
-                       Fixed(NextText(Say(office::HowToReplaceMapping(options.file))))}),
-                fault ? kExitFailed : kExitOk};
+  return MappingCheckReport{std::move(found), options.file};
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_protect.cc — `protect`: prepares PostgreSQL, starts the agent, and waits for the initial
 // sync. It changes nothing before a person has agreed, and it can be typed again at any point.
-// `unprotect` is the way back.
+// `unprotect` undoes it.
 #include <absl/strings/ascii.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,7 +13,6 @@
 #include "node/service/host.h"
 #include "tools/common/files/tree.h"
 #include "tools/kembarctl/setup/confirm_mapping.h"
-#include "tools/kembarctl/setup/doctor_text.h"
 #include "tools/kembarctl/setup/setup.h"
 #include "tools/kembarctl/setup/spse_is_here.h"
 #include "tools/office/site/initial_sync.h"
@@ -137,10 +136,10 @@ Result<Answer> RunProtect(Context* context, const ProtectOptions& options) {
   const office::RecordedSources& given = options.given;
   RETURN_IF_ERROR(office::CanProtect());
   if (options.spse_is_here) {
-    return RunSpseIsHere(
+    return AnswerOf(RunSpseIsHere(
         context,
         {{given.database, given.port, options.dsn}, given.documents, context->globals.here},
-        options.dry_run);
+        options.dry_run));
   }
   if (std::error_code error;
       !std::filesystem::exists(std::string(common::kConfigDir) + "/" + common::kSavedSitesFile,
@@ -152,33 +151,48 @@ Result<Answer> RunProtect(Context* context, const ProtectOptions& options) {
   ASSIGN_OR_RETURN(
       const office::ProtectionPlan agreed,
       AgreeOnProtection(context, context->handle, given, client::Deadline::Never().remaining()));
-  return ProtectAndCheck(context, agreed);
+  return AnswerOf(ProtectAndCheck(context, agreed));
 }
 
-Result<Answer> RunUnprotect(Context* context, const std::string& config_dir) {
-  ASSIGN_OR_RETURN(const office::UnprotectResult done,
-                   office::Unprotect(context->handle, config_dir));
-  const auto kept = [](const office::UnprotectPlan::Kept& one) -> common::Json {
-    return {{"what", one.what},
-            {"why", one.why},
-            {"statement", common::OrNull(!one.statement.empty(), one.statement)}};
-  };
-  std::string next;
-  for (const std::string& source : done.sources)
-    next += "  kembarctl source retire " + Printable(source) + "\n";
-  return Answer{
-      {{"database", common::OrNull(!done.database.empty(), done.database)},
-       {"sources", done.sources},
-       {"undone", common::ListOf(office::ChangesOf(done.plan),
-                                 [](const Msg& change) { return common::Json(change); })},
-       {"left", common::ListOf(done.plan.kept, kept)},
-       {"after_restart", done.plan.after_restart}},
-      Stack({Line("This server records nothing any more."), If("left", Line("This stays:")),
-             Each("left", Stack({Line("  {what}: {why}"),
-                                 If("statement", Line("    If nobody needs it: {statement};"))})),
-             If("after_restart", Line("The old settings count from the next restart of PostgreSQL "
-                                      "on. Make no logical slot before that.")),
-             Line("Both sites raise alarms until you have typed:"), Fixed(next)})};
+struct UnprotectReport {
+  office::UnprotectResult done;
+
+  common::Json Json() const {
+    const auto kept = [](const office::UnprotectPlan::Kept& one) -> common::Json {
+      return {{"what", one.what},
+              {"why", one.why},
+              {"statement", common::OrNull(!one.statement.empty(), one.statement)}};
+    };
+    return {{"database", common::OrNull(!done.database.empty(), done.database)},
+            {"sources", done.sources},
+            {"undone", common::ListOf(office::ChangesOf(done.plan),
+                                      [](const Msg& change) { return common::Json(change); })},
+            {"left", common::ListOf(done.plan.kept, kept)},
+            {"after_restart", done.plan.after_restart}};
+  }
+  std::string Text() const {
+    std::string text = SayLine("This server records nothing any more.");
+    if (!done.plan.kept.empty()) text += SayLine("This stays:");
+    for (const office::UnprotectPlan::Kept& one : done.plan.kept) {
+      text += SayLine("  {what}: {why}", one.what, one.why);
+      if (!one.statement.empty())
+        text += SayLine("    If nobody needs it: {statement};", one.statement);
+    }
+    if (done.plan.after_restart) {
+      text += SayLine(
+          "The old settings count from the next restart of PostgreSQL "
+          "on. Make no logical slot before that.");
+    }
+    text += SayLine("Both sites raise alarms until you have typed:");
+    for (const std::string& source : done.sources)
+      text += "  kembarctl source retire " + Printable(source) + "\n";
+    return text;
+  }
+};
+
+Result<UnprotectReport> RunUnprotect(Context* context, const std::string& config_dir) {
+  ASSIGN_OR_RETURN(office::UnprotectResult done, office::Unprotect(context->handle, config_dir));
+  return UnprotectReport{std::move(done)};
 }
 
 }  // namespace
@@ -228,8 +242,22 @@ Result<office::ProtectionPlan> AgreeOnProtection(Context* context, const client:
   return Status(Code::kCancelled, Msg("not confirmed; nothing was changed"));
 }
 
-Result<Answer> ProtectAndCheck(Context* context, const office::ProtectionPlan& protection,
-                               const std::function<void()>& started) {
+common::Json ProtectionReport::Json() const {
+  common::Json json = checks.Json();
+  json.update({{"database", common::OrNull(!recorded.database.empty(), recorded.database)},
+               {"documents", common::OrNull(!recorded.documents.empty(), recorded.documents)},
+               {"restarted", restarted}});
+  return json;
+}
+
+std::string ProtectionReport::Text() const {
+  return SayLine("The initial sync is finished. The agent records each change.") +
+         (checks.Faults() == 0 ? NextText("kembarctl status")
+                               : checks.CountLine(/*is_critical=*/false) + checks.Findings({}));
+}
+
+Result<ProtectionReport> ProtectAndCheck(Context* context, const office::ProtectionPlan& protection,
+                                         const std::function<void()>& started) {
   RETURN_IF_ERROR(office::PrepareProtection(protection, &context->terminal));
   if (protection.proposes_mapping) {
     // The office is protected also without an answer.
@@ -237,17 +265,8 @@ Result<Answer> ProtectAndCheck(Context* context, const office::ProtectionPlan& p
       context->terminal.Warn(asked);
   }
   RETURN_IF_ERROR(office::StartProtection(protection, &context->terminal, started));
-  const office::RecordedSources& recorded = protection.recorded;
-  ASSIGN_OR_RETURN(const std::vector<CheckResult> checks, office::CheckDaemons(common::kConfigDir));
-  Answer answer = FaultsOf(checks);
-  answer.json.update(
-      {{"database", common::OrNull(!recorded.database.empty(), recorded.database)},
-       {"documents", common::OrNull(!recorded.documents.empty(), recorded.documents)},
-       {"restarted", protection.plan.restart}});
-  answer.layout =
-      Stack({Line("The initial sync is finished. The agent records each change."),
-             answer.code == kExitOk ? Fixed(NextText("kembarctl status")) : answer.layout});
-  return answer;
+  ASSIGN_OR_RETURN(std::vector<CheckResult> checks, office::CheckDaemons(common::kConfigDir));
+  return ProtectionReport{protection.recorded, protection.plan.restart, {std::move(checks)}};
 }
 
 void AddProtectCommand(CommandLine* line) {

@@ -41,7 +41,27 @@ Result<common::SourceWriter> FindSourceWriter(Context* context, const std::strin
                 Msg("see kembarctl source list"));
 }
 
-Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options) {
+common::Json HostOfWriter(const common::SourceWriter& writer) {
+  return common::OrNull(!writer.id.empty(), writer.host);
+}
+
+struct SourceMoved {
+  std::string source;
+  common::SourceWriter from;
+  std::string to;  // empty: any host
+
+  common::Json Json() const {
+    return {
+        {"source", source}, {"from", HostOfWriter(from)}, {"to", common::OrNull(!to.empty(), to)}};
+  }
+  std::string Text() const {
+    return to.empty() ? SayLine("The next agent that comes within a week takes {source}.", source)
+                      : SayLine("The next agent that comes on {to} within a week takes {source}.",
+                                to, source);
+  }
+};
+
+Result<SourceMoved> RunSourceMove(Context* context, const SourceMoveOptions& options) {
   std::vector<std::string> waiting;
   ASSIGN_OR_RETURN(const common::SourceWriter writer,
                    FindSourceWriter(context, options.source, &waiting));
@@ -58,36 +78,51 @@ Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options)
   RETURN_IF_ERROR(
       context->terminal.Confirm(Msg("Type the name of the source to move it:"), options.source));
   RETURN_IF_ERROR(common::MoveSource(context->handle, options.source, options.host));
-  return Answer{{{"source", options.source},
-                 {"from", common::OrNull(!writer.id.empty(), writer.host)},
-                 {"to", common::OrNull(!options.host.empty(), options.host)}},
-                options.host.empty()
-                    ? Line("The next agent that comes within a week takes {source}.")
-                    : Line("The next agent that comes on {to} within a week takes {source}.")};
+  return SourceMoved{options.source, writer, options.host};
 }
 
-Result<Answer> RunSourceResume(Context* context, const SourceMoveOptions& options) {
+struct SourceResumed {
+  std::string source;
+  common::SourceWriter writer;
+
+  common::Json Json() const { return {{"source", source}, {"host", HostOfWriter(writer)}}; }
+  std::string Text() const {
+    return SayLine("{source} stays with the agent on {host}, which may record it.", source,
+                   HostOfWriter(writer));
+  }
+};
+
+Result<SourceResumed> RunSourceResume(Context* context, const SourceMoveOptions& options) {
   std::vector<std::string> waiting;
   ASSIGN_OR_RETURN(const common::SourceWriter writer,
                    FindSourceWriter(context, options.source, &waiting));
   RETURN_IF_ERROR(common::ResumeSource(context->handle, options.source));
-  return Answer{
-      {{"source", options.source}, {"host", common::OrNull(!writer.id.empty(), writer.host)}},
-      Line("{source} stays with the agent on {host}, which may record it.")};
+  return SourceResumed{options.source, writer};
 }
 
-Result<Answer> RunSourceLeave(Context* context, const SourceMoveOptions& options) {
+struct SourcesLeft {
+  office::LeaveResult left;
+  client::LogHandle handle;
+
+  common::Json Json() const {
+    const auto source = [](const office::SourceElsewhere& one) -> common::Json {
+      return {{"source", one.source}, {"host", one.host}};
+    };
+    return {{"sources", common::ListOf(left.sources, source)},
+            {"slot", common::OrNull(!left.slot.empty(), left.slot)}};
+  }
+  std::string Text() const {
+    return Say(office::LateText(handle, left.late)) +
+           SayLine(
+               "This server has no agent any more. If kembard runs here, it goes on as a mirror.");
+  }
+};
+
+Result<SourcesLeft> RunSourceLeave(Context* context, const SourceMoveOptions& options) {
   ASSIGN_OR_RETURN(
       const office::LeaveResult left,
       office::LeaveSources(context->handle, options.config_dir, context->globals.here));
-  const auto json = [](const office::SourceElsewhere& one) -> common::Json {
-    return {{"source", one.source}, {"host", one.host}};
-  };
-  return Answer{{{"sources", common::ListOf(left.sources, json)},
-                 {"slot", common::OrNull(!left.slot.empty(), left.slot)}},
-                Stack({Fixed(office::LateText(context->handle, left.late)),
-                       Line("This server has no agent any more. If kembard runs "
-                            "here, it goes on as a mirror.")})};
+  return SourcesLeft{left, context->handle};
 }
 
 }  // namespace

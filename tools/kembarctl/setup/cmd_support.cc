@@ -11,11 +11,13 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
-#include "replicator/base/json.h"
+#include "proto/wire/convert.h"
+#include "replicator/log/epoch_history.h"
 #include "tools/common/files/tree.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/setup/setup.h"
 #include "tools/kembarctl/setup/support_filter.h"
+#include "tools/office/site/log_evidence.h"
 
 namespace kembar::ctl {
 namespace {
@@ -24,10 +26,6 @@ struct SupportOptions {
   std::string to;
   std::string dir = common::kConfigDir;
 };
-
-std::vector<std::string> SupportLines(const std::string& text) {
-  return absl::StrSplit(text, '\n', absl::SkipEmpty());
-}
 
 OwnWording LearnInstalledWording() {
   OwnWording wording;
@@ -94,15 +92,15 @@ Result<std::string> DescribeLogs(Context* context, const OwnWording& wording) {
               {"nodes", row.nodes},
               {"text", wording.Filter(row.text)}};
     };
-    const common::Json status = common::StatusJson(view);
-    common::Json kept;
-    for (const char* key : {"log", "epoch", "primary", "mode", "state", "commit_index"}) {
-      kept[key] = status[key];
-    }
-    kept["nodes"] = common::ListOf(view.nodes, node);
-    kept["sources"] = common::ListOf(view.sources, source);
-    kept["alarms"] = common::ListOf(view.alarms, alarm);
-    logs.push_back(std::move(kept));
+    logs.push_back({{"log", view.log},
+                    {"epoch", EpochNumber(view.epoch)},
+                    {"primary", common::OrNull(!view.primary.empty(), view.primary)},
+                    {"mode", ModeText(view.config.mode())},
+                    {"state", LogStateText(view.state)},
+                    {"commit_index", view.commit_index},
+                    {"nodes", common::ListOf(view.nodes, node)},
+                    {"sources", common::ListOf(view.sources, source)},
+                    {"alarms", common::ListOf(view.alarms, alarm)}});
   }
   return logs.dump(2, ' ', false, common::Json::error_handler_t::replace) + "\n";
 }
@@ -112,37 +110,42 @@ Result<std::string> DescribeAgent(const std::string& dir) {
   ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(dir + "/agent.toml"));
   ASSIGN_OR_RETURN(const std::string page, office::FetchPage(file.http, "/metrics"));
   std::string text;
-  for (const std::string& line : SupportLines(page)) {
+  for (const std::string& line : std::vector<std::string>(absl::StrSplit(page, '\n'))) {
     if (line.starts_with("kembar_agent_") && line.find("table=") == line.npos) text += line + "\n";
   }
   return text;
 }
 
 Result<std::string> DescribeJournal(const std::string& unit, const OwnWording& wording) {
-  ASSIGN_OR_RETURN(const std::string entries,
-                   office::OutputOf({.argv = {"journalctl", "--unit", unit, "--lines=300", "--all",
-                                              "--output=json", "--quiet"}}));
+  ASSIGN_OR_RETURN(const auto entries, office::ReadServiceJournal(unit));
   std::string text;
-  for (const std::string& line : SupportLines(entries)) {
-    const common::Json entry = ParseJson<common::Json>(line);
-    const auto field = [&entry](const char* name) {
-      return entry.contains(name) && entry[name].is_string() ? entry[name].get<std::string>() : "";
-    };
-    int64_t time_us = 0;
-    if (!ReadNumber(field("__REALTIME_TIMESTAMP"), &time_us)) continue;
+  for (const office::ServiceJournalEntry& entry : entries) {
     // What systemd itself says about a service has no data of that service.
-    const std::string message = field("MESSAGE");
-    text += Fill("{} <{}> {}\n", {JsonTime(time_us), field("PRIORITY"),
-                                  field("_PID") == "1" ? message : wording.Filter(message)});
+    text +=
+        Fill("{} <{}> {}\n", {JsonTime(entry.time_us), entry.priority,
+                              entry.from_systemd ? entry.message : wording.Filter(entry.message)});
   }
   return text;
 }
 
-Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
+struct SupportFile {
+  std::string path;
+  size_t bytes = 0;
+  std::vector<std::string> unread;  // the parts that could not be read
+
+  common::Json Json() const { return {{"file", path}, {"bytes", bytes}, {"unread", unread}}; }
+  std::string Text() const {
+    return SayLine("{file} is written. It has no secrets and no tender data.", path) +
+           (unread.empty() ? "" : SayLine("These parts could not be read: {unread}.", unread)) +
+           SayLine("Next: read it, and send it to the person who helps you");
+  }
+};
+
+Result<SupportFile> RunSupport(Context* context, const SupportOptions& options) {
   const OwnWording wording = LearnInstalledWording();
   std::string text = "Kembar on this server, at " + JsonTime(WallUs()) +
                      ".\nSecrets and tender data are left out. The sign … stands in their place.\n";
-  common::Json unread = common::Json::array();
+  std::vector<std::string> unread;
   const auto add = [&](const std::string& part, const Result<std::string>& found) {
     if (!found.ok()) unread.push_back(part);
     text += "\n== " + part + "\n" +
@@ -165,10 +168,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
   }
 
   RETURN_IF_ERROR(WriteFile(options.to, text, {.mode = 0600, .must_be_new = true}));
-  return Answer{{{"file", options.to}, {"bytes", text.size()}, {"unread", unread}},
-                Stack({Line("{file} is written. It has no secrets and no tender data."),
-                       If("unread", Line("These parts could not be read: {unread}.")),
-                       Line("Next: read it, and send it to the person who helps you")})};
+  return SupportFile{options.to, text.size(), unread};
 }
 
 }  // namespace

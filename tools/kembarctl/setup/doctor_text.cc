@@ -9,8 +9,8 @@
 #include "replicator/schema/items.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/common/status/verdict_facts.h"
-#include "tools/kembarctl/base/context.h"
 #include "tools/kembarctl/terminal/format.h"
+#include "tools/kembarctl/terminal/lines.h"
 
 namespace kembar::ctl {
 namespace {
@@ -24,42 +24,6 @@ LocalFault FaultOfCheck(const CheckResult& check, const SituationFacts& facts) {
   const bool is_known = source != facts.places.end() && source->first.starts_with(kind);
   return {check.result, check.what == "running" ? Layer::kCapture : Layer::kAccess,
           is_known ? source->first : kind};
-}
-
-// The first lines of `doctor` for a server without faults. It may still protect nothing.
-std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& recovery_point,
-                           size_t passed) {
-  const Language language = ReaderLanguage();
-  const std::string checks = Say("All {} checks of this server passed.", {CountMsg(passed)});
-  if (!asked.ok()) {
-    return SeverityWord(Severity::kUnknown, language) + ": " +
-           Printable(Say(asked.status().what())) + ".\n" + checks + "\n";
-  }
-  std::string text = SeverityWord(asked->severity, language) + ": " +
-                     Printable(VerdictSentence(*asked, ReaderNowUs(), language)) + ".\n";
-  if (!asked->safe && !recovery_point.empty()) text += Printable(recovery_point) + "\n";
-  return text + checks + "\n";
-}
-
-// A hint that has become a step is printed only there.
-common::Json WithoutHintsOf(const std::vector<NextStep>& steps, common::Json answer) {
-  for (common::Json& fault : answer["faults"]) {
-    const std::string hint = common::MsgOf(fault["hint"]).English();
-    const auto says_it = [&hint](const NextStep& step) {
-      return hint == step.command || hint == step.text.English();
-    };
-    if (std::ranges::any_of(steps, says_it)) fault["hint"] = nullptr;
-  }
-  return answer;
-}
-
-std::vector<CheckResult> WithoutHintsForLeftOutSites(const common::LogView& view,
-                                                     std::vector<CheckResult> checks) {
-  const SituationFacts facts = common::FactsOfView(view);
-  for (CheckResult& check : checks) {
-    if (IsOfLeftOutSite(facts, check.result)) check.result = check.result.WithHint({});
-  }
-  return checks;
 }
 
 }  // namespace
@@ -87,37 +51,54 @@ std::string WaitingLine(const std::vector<Awaited>& awaited, int64_t waited_s, s
   return line;
 }
 
-Answer FaultsOf(const std::vector<CheckResult>& checks) {
+size_t CheckReport::Faults() const {
+  const auto fails = [](const CheckResult& check) { return !check.result.ok(); };
+  return static_cast<size_t>(std::ranges::count_if(checks, fails));
+}
+
+common::Json CheckReport::Json() const {
   common::Json faults = common::Json::array(), notes = common::Json::array();
-  // `key` is "fault", or "warning" for a risk that a check names although it passes.
-  const auto add = [](const CheckResult& check, const char* key, const Status& found,
-                      common::Json* list) {
-    if (found.ok()) return;
-    list->push_back({{"number", list->size() + 1},
-                     {"program", check.program},
-                     {"what", check.what},
-                     {key, Capitalised(found.what())},
-                     {"hint", found.advice()}});
-  };
   for (const CheckResult& check : checks) {
-    add(check, "fault", check.result, &faults);
-    if (check.result.ok()) add(check, "warning", check.warning, &notes);
+    const bool passes = check.result.ok();
+    const Status& found = passes ? check.warning : check.result;
+    if (found.ok()) continue;
+    common::Json& list = passes ? notes : faults;
+    list.push_back({{"number", list.size() + 1},
+                    {"program", check.program},
+                    {"what", check.what},
+                    {passes ? "warning" : "fault", Capitalised(found.what())},
+                    {"hint", found.advice()}});
   }
-  const common::Json json = {{"faults", faults},
-                             {"count", faults.size()},
-                             {"passed", checks.size() - faults.size()},
-                             {"notes", notes}};
-  const Layout hint = If("hint", Line("   {hint}"));
-  const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
-  const Layout again =
-      [line = Line("\nNext: type the commands, then kembarctl doctor")](const common::Json& all) {
-        return all.contains("next") && !all["next"].empty() ? "" : line(all);
+  return {{"faults", faults}, {"count", Faults()}, {"passed", Passed()}, {"notes", notes}};
+}
+
+std::string CheckReport::CountLine(bool is_critical) const {
+  return is_critical ? SayLine("Critical: {count} {fault|faults}, {passed} {check|checks} passed.",
+                               Faults(), Passed())
+                     : SayLine("Warning: {count} {fault|faults}, {passed} {check|checks} passed.",
+                               Faults(), Passed());
+}
+
+std::string CheckReport::Findings(const std::vector<NextStep>& steps) const {
+  const auto hint_line = [](const Status& found) {
+    return found.advice().empty() ? "" : SayLine("   {hint}", found.advice());
+  };
+  std::string faults, notes;
+  size_t number = 0;
+  for (const CheckResult& check : checks) {
+    if (!check.result.ok()) {
+      faults += SayLine("\n{number}. {fault}.", ++number, Capitalised(check.result.what()));
+      const auto says_it = [hint = check.result.advice().English()](const NextStep& step) {
+        return hint == step.command || hint == step.text.English();
       };
-  if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
-  return Answer{json,
-                Stack({Line("Warning: {count} {fault|faults}, {passed} {check|checks} passed."),
-                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted, again}),
-                kExitFailed};
+      if (std::ranges::none_of(steps, says_it)) faults += hint_line(check.result);
+    } else if (!check.warning.ok()) {
+      notes += SayLine("\nNote: {warning}.", Capitalised(check.warning.what())) +
+               hint_line(check.warning);
+    }
+  }
+  if (faults.empty() || !steps.empty()) return faults + notes;
+  return faults + notes + SayLine("\nNext: type the commands, then kembarctl doctor");
 }
 
 std::vector<NextStep> DoctorSteps(const Result<common::LogView>& view, const std::string& here,
@@ -153,38 +134,65 @@ CheckResult CheckOfServerFault(const LocalFault& fault, const std::vector<NextSt
           .program = "kembar-agent"};
 }
 
-Answer DoctorAnswer(const Result<common::LogView>& view, const std::vector<CheckResult>& checks,
-                    const std::string& doubts, const std::vector<NextStep>& steps) {
-  Answer answer = FaultsOf(view.ok() ? WithoutHintsForLeftOutSites(*view, checks) : checks);
-  const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
-  LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
-  const bool faultless = answer.code == kExitOk;
-  verdict.safe = verdict.safe && faultless;
-  answer.json.update(common::VerdictJson(verdict));
-  const std::string recovery_point =
-      view.ok() ? common::RecoveryPointSummary(*view, ReaderNowUs(), ReaderLanguage()) : "";
-  std::string head = recovery_point.empty() ? "" : Printable(recovery_point) + "\n";
-  if (faultless) head = DoctorHeadline(asked, recovery_point, answer.json["passed"].get<size_t>());
-  if (!faultless && !view.ok())
-    head = Say("It is not known whether the data is safe, because no site has given its status.") +
+DoctorReport::DoctorReport(Result<common::LogView> view, std::vector<CheckResult> checks,
+                           std::vector<NextStep> steps, std::vector<office::DoubtEvidence> doubts)
+    : view_(std::move(view)),
+      checks_{std::move(checks)},
+      steps_(std::move(steps)),
+      doubts_(std::move(doubts)) {
+  if (!view_.ok()) return;
+  const SituationFacts facts = common::FactsOfView(*view_);
+  for (CheckResult& check : checks_.checks) {
+    if (IsOfLeftOutSite(facts, check.result)) check.result = check.result.WithHint({});
+  }
+}
+
+common::Json DoctorReport::Json() const {
+  LogVerdict verdict = view_.ok() ? view_->verdict : LogVerdict();
+  verdict.safe = verdict.safe && checks_.Faults() == 0;
+  common::Json json = checks_.Json();
+  json.update(common::VerdictJson(verdict));
+  json["next"] = common::StepsJson(steps_);
+  json["in_doubt"] = common::ListOf(doubts_, office::DoubtEvidenceJson);
+  return json;
+}
+
+// A server without faults may still protect nothing, so it begins with the verdict. A fault is a
+// warning at least, and the first word is never milder than that of `status`.
+std::string DoctorReport::Headline() const {
+  const Language language = ReaderLanguage();
+  const bool faultless = checks_.Faults() == 0;
+  const std::string passed =
+      Say("All {} checks of this server passed.", {CountMsg(checks_.Passed())}) + "\n";
+  if (!view_.ok()) {
+    if (faultless) {
+      return SeverityWord(Severity::kUnknown, language) + ": " +
+             Printable(Say(view_.status().what())) + ".\n" + passed;
+    }
+    // Without a site's verdict, an agent that reaches no node is known to record nothing.
+    const auto is_cut_off = [](const CheckResult& check) {
+      return check.program == "kembar-agent" && check.what == "nodes" && !check.result.ok();
+    };
+    return checks_.CountLine(std::ranges::any_of(checks_.checks, is_cut_off)) +
+           Say("It is not known whether the data is safe, because no site has given its status.") +
            "\n";
-  // Without a site's verdict, an agent that reaches no node is known to record nothing.
-  const auto is_cut_off = [](const CheckResult& check) {
-    return check.program == "kembar-agent" && check.what == "nodes" && !check.result.ok();
-  };
-  const bool is_critical = verdict.severity == Severity::kCritical ||
-                           (!view.ok() && std::ranges::any_of(checks, is_cut_off));
-  // A fault is a warning at least, and the first word is never milder than that of `status`.
-  const Layout critical = Line("Critical: {count} {fault|faults}, {passed} {check|checks} passed.");
-  answer.json["next"] = common::StepsJson(steps);
-  const std::string next = doubts + (steps.empty() ? "" : "\n" + Say(common::StepsText(steps)));
-  answer.layout = [=, faults = answer.layout](const common::Json& json) {
-    const std::string text = faults(WithoutHintsOf(steps, json));
-    const size_t second_line = text.find('\n') + 1;
-    const std::string count = is_critical ? critical(json) : text.substr(0, second_line);
-    return (faultless ? "" : count) + head + text.substr(second_line) + next;
-  };
-  return answer;
+  }
+  const LogVerdict& verdict = view_->verdict;
+  std::string recovery_point =
+      Printable(common::RecoveryPointSummary(*view_, ReaderNowUs(), language));
+  if (!recovery_point.empty()) recovery_point += "\n";
+  if (!faultless)
+    return checks_.CountLine(verdict.severity == Severity::kCritical) + recovery_point;
+  return SeverityWord(verdict.severity, language) + ": " +
+         Printable(VerdictSentence(verdict, ReaderNowUs(), language)) + ".\n" +
+         (verdict.safe ? "" : recovery_point) + passed;
+}
+
+std::string DoctorReport::Text() const {
+  std::string text = Headline() + checks_.Findings(steps_);
+  for (const office::DoubtEvidence& evidence : doubts_)
+    text += "\n" + Say(office::DoubtEvidenceText(evidence));
+  return text + (steps_.empty() ? "" : "\n" + Say(common::StepsText(steps_)));
 }
 
 }  // namespace kembar::ctl

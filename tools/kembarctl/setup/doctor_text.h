@@ -13,7 +13,8 @@
 #include "node/service/check_result.h"
 #include "replicator/health/diagnosis/local_faults.h"
 #include "tools/common/status/log_view.h"
-#include "tools/kembarctl/terminal/layout.h"
+#include "tools/kembarctl/base/context.h"
+#include "tools/office/move/doubt_evidence.h"
 
 namespace kembar::ctl {
 
@@ -21,8 +22,19 @@ namespace kembar::ctl {
 // `columns`. `awaited` is not empty, and has the most important first.
 std::string WaitingLine(const std::vector<Awaited>& awaited, int64_t waited_s, size_t columns);
 
-// The answer for these checks alone, without a verdict.
-Answer FaultsOf(const std::vector<CheckResult>& checks);
+// Checks alone, without a verdict. A check that passes may still name a risk, which becomes a note.
+struct CheckReport {
+  std::vector<CheckResult> checks;
+
+  size_t Faults() const;
+  size_t Passed() const { return checks.size() - Faults(); }
+  common::Json Json() const;
+  // How many have failed and passed.
+  std::string CountLine(bool is_critical) const;
+  // The faults and notes. A hint that has become one of `steps` is printed only there.
+  std::string Findings(const std::vector<NextStep>& steps) const;
+  int ExitCode() const { return Faults() == 0 ? kExitOk : kExitFailed; }
+};
 
 // `here` is the site of this server. `faults` are those that no check has.
 std::vector<NextStep> DoctorSteps(const Result<common::LogView>& view, const std::string& here,
@@ -30,9 +42,24 @@ std::vector<NextStep> DoctorSteps(const Result<common::LogView>& view, const std
                                   std::vector<LocalFault> faults);
 // Its steps become its hint, unless they are printed as the next steps.
 CheckResult CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next);
-// The exit code stays that of the checks, because `check` is the command that tests the verdict.
-// `doubts` are lines in the reader's language.
-Answer DoctorAnswer(const Result<common::LogView>& view, const std::vector<CheckResult>& checks,
-                    const std::string& doubts, const std::vector<NextStep>& steps);
+
+class DoctorReport {
+ public:
+  DoctorReport(Result<common::LogView> view, std::vector<CheckResult> checks,
+               std::vector<NextStep> steps, std::vector<office::DoubtEvidence> doubts = {});
+
+  common::Json Json() const;
+  std::string Text() const;
+  // Only the checks count, because `check` is the command that tests the verdict.
+  int ExitCode() const { return checks_.ExitCode(); }
+
+ private:
+  std::string Headline() const;
+
+  Result<common::LogView> view_;
+  CheckReport checks_;
+  std::vector<NextStep> steps_;
+  std::vector<office::DoubtEvidence> doubts_;
+};
 
 }  // namespace kembar::ctl

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tools/kembarctl/base/commands.h"
+#include "tools/kembarctl/setup/doctor_text.h"
 #include "tools/office/site/daemons.h"
 #include "tools/office/site/postgres_plan.h"
 #include "tools/office/site/protect.h"
@@ -18,10 +19,17 @@ namespace kembar::ctl {
 AddCommands AddProtectCommand, AddDoctorCommand, AddSupportCommand;
 AddCommands AddSourceMoveCommands, AddInviteCommand;
 
+struct JoinedSites {
+  std::string site, other, other_institution, log, dir;
+
+  common::Json Json() const;
+  std::string Summary() const;
+  std::string Text() const;  // the summary, and the next command for a site that runs already
+};
 // `init --join` on a server that is set up. `allowed` is the value of --allow-institution.
-Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
-                                   const std::string& address, const std::string& code,
-                                   const std::string& allowed);
+Result<JoinedSites> JoinFromRunningSite(Context* context, const std::string& dir,
+                                        const std::string& address, const std::string& code,
+                                        const std::string& allowed);
 
 // The first questions of `protect`, for `kembar-try --here`.
 Result<office::RecordedSources> AskWhatToTry(const Terminal& terminal,
@@ -34,10 +42,20 @@ int RunTrialStep(const std::vector<std::string>& words);
 Result<office::ProtectionPlan> AgreeOnProtection(Context* context, const client::LogHandle& handle,
                                                  const office::RecordedSources& given,
                                                  client::Millis wait);
+
+struct ProtectionReport {
+  office::RecordedSources recorded;
+  bool restarted = false;  // PostgreSQL
+  CheckReport checks;
+
+  common::Json Json() const;
+  std::string Text() const;
+  int ExitCode() const { return checks.ExitCode(); }
+};
 // Follows the plan, settles the mapping, starts the agent, and waits for the initial sync. The
 // checks come last, when nothing changes any more. `started` is as in StartProtection.
-Result<Answer> ProtectAndCheck(Context* context, const office::ProtectionPlan& protection,
-                               const std::function<void()>& started = {});
+Result<ProtectionReport> ProtectAndCheck(Context* context, const office::ProtectionPlan& protection,
+                                         const std::function<void()>& started = {});
 
 // For a site that has not said whether it is a hub. If nobody answers, it is taken for a mirror,
 // because scripts of a mirror need its rights. A warning says so.

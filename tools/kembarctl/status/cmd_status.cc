@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_status.cc — `status`, `check`, `verify` and `source`: show the state of a log at each node,
 // and of the captures that feed it.
+#include "tools/kembarctl/status/cmd_status.h"
+
 #include <algorithm>
 #include <future>
 #include <set>
@@ -13,7 +15,7 @@
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/common/status/verdict_facts.h"
-#include "tools/kembarctl/access/page_commands.h"
+#include "tools/kembarctl/access/access.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
 #include "tools/kembarctl/packages/deletions.h"
@@ -39,47 +41,6 @@ Result<common::LogView> ViewOfLog(Context* context, common::AlarmThresholds limi
       common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
   AddWhatReaderKnows(*context, &view);
   return view;
-}
-
-struct StatusOfLog {
-  common::LogView view;
-  std::optional<StatusRecovery> recovery;
-  LabelSource::Source labels;
-
-  common::Json Json() const {
-    common::Json json = common::StatusJson(view);
-    json["next"] = common::StepsJson(NextSteps(common::SituationsIn(view)));
-    json["recovery"] = recovery ? RecoveryJson(recovery->account) : common::Json();
-    if (recovery && !recovery->command.empty()) json["recovery"]["late"] = true;
-    return json;
-  }
-  std::string Text() const {
-    const LabelSource in_time(labels);
-    return StatusText(view, recovery);
-  }
-};
-
-Result<StatusOfLog> ShowStatus(Context* context) {
-  ASSIGN_OR_RETURN(common::LogView view, ViewOfLog(context));
-  // The sites answer at different instants, and a catch-up may have ended between them.
-  const auto lags = [](const common::NodeRow& row) {
-    return row.packages && row.packages->at_risk() > 0;
-  };
-  if (view.verdict.safe && std::ranges::any_of(view.nodes, lags) &&
-      std::ranges::all_of(view.nodes, &common::NodeRow::reachable)) {
-    // A site that is too slow for this second call has still answered the first.
-    client::Cluster* const cluster = context->handle.cluster();
-    if (cluster->Refresh(client::kBriefRefresh).ok()) {
-      ASSIGN_OR_RETURN(common::LogView newer, ViewOfLog(context));
-      if (std::ranges::all_of(newer.nodes, &common::NodeRow::reachable)) view = std::move(newer);
-    }
-  }
-  context->handle.OmitUncommittedNote();
-  LabelSource::Source labels = LabelsInTime(context->handle);  // its time limit starts here
-  AddLastTakeover(context->handle, &view);
-  AddSharedChange(context->handle, &view);
-  std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);
-  return StatusOfLog{std::move(view), std::move(recovery), std::move(labels)};
 }
 
 Result<Answer> RunStatus(Context* context) {
@@ -415,7 +376,41 @@ void AddWhatReaderKnows(const Context& context, common::LogView* view) {
     view->primary_lost_data = office::AskFailoverPlanner(context.handle);
 }
 
-Result<Answer> ShowStatusOfLog(Context* context) { return AnswerOf(ShowStatus(context)); }
+common::Json StatusOfLog::Json() const {
+  common::Json json = common::StatusJson(view);
+  json["next"] = common::StepsJson(NextSteps(common::SituationsIn(view)));
+  json["recovery"] = recovery ? RecoveryJson(recovery->account) : common::Json();
+  if (recovery && !recovery->command.empty()) json["recovery"]["late"] = true;
+  return json;
+}
+
+std::string StatusOfLog::Text() const {
+  const LabelSource in_time(labels);
+  return StatusText(view, recovery);
+}
+
+Result<StatusOfLog> ShowStatus(Context* context) {
+  ASSIGN_OR_RETURN(common::LogView view, ViewOfLog(context));
+  // The sites answer at different instants, and a catch-up may have ended between them.
+  const auto lags = [](const common::NodeRow& row) {
+    return row.packages && row.packages->at_risk() > 0;
+  };
+  if (view.verdict.safe && std::ranges::any_of(view.nodes, lags) &&
+      std::ranges::all_of(view.nodes, &common::NodeRow::reachable)) {
+    // A site that is too slow for this second call has still answered the first.
+    client::Cluster* const cluster = context->handle.cluster();
+    if (cluster->Refresh(client::kBriefRefresh).ok()) {
+      ASSIGN_OR_RETURN(common::LogView newer, ViewOfLog(context));
+      if (std::ranges::all_of(newer.nodes, &common::NodeRow::reachable)) view = std::move(newer);
+    }
+  }
+  context->handle.OmitUncommittedNote();
+  LabelSource::Source labels = LabelsInTime(context->handle);  // its time limit starts here
+  AddLastTakeover(context->handle, &view);
+  AddSharedChange(context->handle, &view);
+  std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);
+  return StatusOfLog{std::move(view), std::move(recovery), std::move(labels)};
+}
 
 void AddStatusCommands(CommandLine* line) {
   const auto check = std::make_shared<CheckOptions>();

@@ -3,6 +3,7 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
+#include <absl/strings/str_split.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,7 +15,9 @@
 
 #include "node/service/awaiting.h"
 #include "node/service/files.h"
+#include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/json.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/base/time.h"
 #include "replicator/text/texts.h"
@@ -257,6 +260,22 @@ postgres::RepeatedError RepeatedErrorOfService(std::string_view journal) {
     }
   }
   return tally.last_repeated();
+}
+
+Result<std::vector<ServiceJournalEntry>> ReadServiceJournal(const std::string& unit) {
+  ASSIGN_OR_RETURN(const std::string lines,
+                   OutputOf({.argv = {"journalctl", "--unit", unit, "--lines=300", "--all",
+                                      "--output=json", "--quiet"}}));
+  std::vector<ServiceJournalEntry> entries;
+  for (const std::string& line : std::vector<std::string>(absl::StrSplit(lines, '\n'))) {
+    const nlohmann::json json = ParseJson(line);
+    const auto field = [&json](const char* name) {
+      return json.contains(name) && json[name].is_string() ? json[name].get<std::string>() : "";
+    };
+    if (int64_t time_us = 0; ReadNumber(field("__REALTIME_TIMESTAMP"), &time_us))
+      entries.push_back({time_us, field("PRIORITY"), field("MESSAGE"), field("_PID") == "1"});
+  }
+  return entries;
 }
 
 std::vector<CheckResult> EvidenceOfJournals(const std::string& dir) {

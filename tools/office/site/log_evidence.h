@@ -25,6 +25,14 @@ Msg WhatServerLogSays(const InstalledCluster& cluster);
 std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir);
 std::vector<CheckResult> EvidenceOfJournals(const std::string& dir);
 
+struct ServiceJournalEntry {
+  int64_t time_us = 0;
+  std::string priority, message;
+  bool from_systemd = false;
+};
+// The newest entries of a unit, unfiltered: a message may quote tender data.
+Result<std::vector<ServiceJournalEntry>> ReadServiceJournal(const std::string& unit);
+
 // The rest is public only for tests.
 
 // Where a cluster has logged since its last start.

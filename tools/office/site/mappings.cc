@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/mappings.h"
 
+#include <algorithm>
 #include <filesystem>
 
 #include "node/service/awaiting.h"
@@ -113,6 +114,22 @@ Msg HowToReplaceMapping(const std::string& file) {
 
 // Three tests, each only if those before it have found nothing: whether the rules fit the data,
 // whether they may fit by chance, and whether they leave files out.
+bool MappingFindings::HasFault() const {
+  return std::ranges::any_of(checks, [](const CheckResult& one) { return !one.result.ok(); });
+}
+
+Result<MappingFindings> FindingsOfMapping(propose::Survey* survey, const mapping::Mapping& mapping,
+                                          bool has_uploads) {
+  MappingFindings found;
+  ASSIGN_OR_RETURN(found.checks, propose::CheckMapping(survey, mapping, has_uploads));
+  if (found.HasFault()) return found;
+  ASSIGN_OR_RETURN(std::vector<Msg> doubts, propose::DoubtMapping(survey, mapping));
+  ASSIGN_OR_RETURN(found.gap, propose::FindMappingGap(survey, mapping));
+  if (!found.gap.files.empty()) doubts.push_back(found.gap.ToMsg());
+  for (const Msg& doubt : doubts) found.checks.push_back({"mapping", {}, {Code::kInvalid, doubt}});
+  return found;
+}
+
 std::vector<CheckResult> MappingChecks(const std::string& agent_file) {
   const Result<common::AgentFile> agent = common::ReadAgentFile(agent_file);
   if (!agent.ok() || agent->dsn.empty() || agent->mapping.empty()) return {};

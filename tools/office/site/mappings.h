@@ -25,6 +25,17 @@ Msg ProposalSummary(const propose::Proposal& proposal, bool installed = true);
 // `mapping propose` only prints, so this advice also says how to put its output into effect.
 Msg HowToReplaceMapping(const std::string& file);
 
+// What `mapping check` finds. Doubts and the gap are only looked for in a mapping without faults,
+// and each of them is a warning among the checks.
+struct MappingFindings {
+  std::vector<CheckResult> checks;
+  propose::MappingGap gap = {};
+
+  bool HasFault() const;
+};
+Result<MappingFindings> FindingsOfMapping(propose::Survey* survey, const mapping::Mapping& mapping,
+                                          bool has_uploads);
+
 // Tests the mapping that this agent.toml names against its database and files.
 // It returns none where the agent's own checks fail already.
 std::vector<CheckResult> MappingChecks(const std::string& agent_file);

@@ -15,6 +15,7 @@
 #include "node/service/files.h"
 #include "node/service/own_address.h"
 #include "proto/wire/rpc_status.h"
+#include "replicator/health/alarms/renewal.h"
 #include "tools/office/site/running_site.h"
 #include "tools/office/site/site_identity.h"
 
@@ -138,6 +139,10 @@ Result<ReceivedRevocations> ReadReceivedRevocations(const NodeConfig& node,
   *damage = damage->Prepend(Msg::Plain(file));
   received.Prune(Revocations(ca_bundle, {}), ListCas(ca_bundle));
   return received;
+}
+
+bool CertificateHolder::IsRenewed() const {
+  return !revoked && !IsTemporaryCertificate(who.substr(who.rfind('/') + 1), issued_us, expires_us);
 }
 
 Result<std::vector<CertificateHolder>> ListCertificateHolders(const SiteAccess& site) {

@@ -41,6 +41,8 @@ struct CertificateHolder {
   std::string who;
   int64_t issued_us = 0, expires_us = 0;
   bool revoked = false;
+
+  bool IsRenewed() const;  // a revoked or temporary certificate is not
 };
 Result<std::vector<CertificateHolder>> ListCertificateHolders(const SiteAccess& site);
 

@@ -2,13 +2,14 @@
 // cmd_report.cc — `report`: an outage report that an official can sign. A node writes it, with the
 // code that also serves the committee's page.
 #include <cstdio>
+#include <variant>
 
 #include "replicator/base/escape.h"
-#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record_time.h"
-#include "tools/kembarctl/access/page_commands.h"
+#include "tools/common/status/statement.h"
 #include "tools/kembarctl/packages/shown_package.h"
+#include "tools/kembarctl/status/cmd_status.h"
 #include "tools/restore/plan/package_names.h"
 
 namespace kembar::ctl {
@@ -20,9 +21,58 @@ struct ReportOptions {
   std::string from, to;
 };
 
-// Returns the status, and adds who chose the current primary, when, and why.
-Result<Answer> DescribeLog(Context* context) {
-  ASSIGN_OR_RETURN(Answer status, ShowStatusOfLog(context));
+// The status, and who chose the current primary, when, and why.
+struct OutageFacts {
+  StatusOfLog status;
+  v1::ControlState control;
+  int64_t changed_us = 0;  // 0: not known
+
+  common::Json Json() const {
+    common::Json json = status.Json();
+    json["last_change"] = {{"primary", control.primary()},
+                           {"actor", control.actor()},
+                           {"reason", control.reason()},
+                           {"word", control.assurance()},
+                           {"time", common::TimeOrNull(changed_us)}};
+    return json;
+  }
+  std::string Text() const {
+    std::string text =
+        status.Text() + SayLine(
+                            "\n{last_change.primary} is the primary site since "
+                            "{last_change.time:time}: {last_change.reason}",
+                            control.primary(), common::TimeOrNull(changed_us), control.reason());
+    if (!control.actor().empty()) text += SayLine("By: {last_change.actor}", control.actor());
+    if (!control.assurance().empty())
+      text += SayLine("Assurance given: {last_change.word}", control.assurance());
+    return text;
+  }
+};
+
+// What `status` or `package show` says, beside the node's statement. People get this text only if
+// the node writes no statement, as in version 0.1.0.
+struct ReportFacts {
+  std::variant<OutageFacts, ShownPackage> subject;
+  std::optional<common::Json> statement;
+
+  common::Json Json() const {
+    common::Json json = std::visit([](const auto& facts) { return facts.Json(); }, subject);
+    if (statement) json["statement"] = *statement;
+    return json;
+  }
+  std::string Text() const {
+    const std::string title = std::holds_alternative<OutageFacts>(subject)
+                                  ? Say("Outage report")
+                                  : Say("Statement about a tender package");
+    const std::string text = std::visit([](const auto& facts) { return facts.Text(); }, subject);
+    return "# " + title + "\n\n" + Say("as of {}", {TimestampText(WallUs(), 0, ReaderLanguage())}) +
+           "\n\n" + MarkdownBlock(text) + "\n" + Say("Place and date:") + " ____________\n\n" +
+           Say("Name, office and signature:") + " ____________\n";
+  }
+};
+
+Result<OutageFacts> DescribeLog(Context* context) {
+  ASSIGN_OR_RETURN(StatusOfLog status, ShowStatus(context));
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.BestNode());
   const v1::LogStatus& log = *node->Log(context->handle.log());
   auto request = client::RequestFor<v1::ReadRequest>(log.log());
@@ -35,39 +85,25 @@ Result<Answer> DescribeLog(Context* context) {
   };
   const auto stubs = context->handle.cluster()->Stubs(node->address);
   RETURN_IF_ERROR(client::ReadRecords(stubs.get(), request, context->handle.deadline(), take));
-  const v1::ControlState& control = log.control();
-  status.json["last_change"] = {{"primary", control.primary()},
-                                {"actor", control.actor()},
-                                {"reason", control.reason()},
-                                {"word", control.assurance()},
-                                {"time", common::TimeOrNull(time_us)}};
-  status.layout = Stack({status.layout,
-                         Line("\n{last_change.primary} is the primary site since "
-                              "{last_change.time:time}: {last_change.reason}"),
-                         If("last_change.actor", Line("By: {last_change.actor}")),
-                         If("last_change.word", Line("Assurance given: {last_change.word}"))});
-  return status;
+  return OutageFacts{std::move(status), log.control(), time_us};
 }
 
-Result<Answer> FactsOfReport(Context* context, const std::string& package) {
-  return package.empty() ? DescribeLog(context) : AnswerOf(ShowPackage(context, package));
+Result<ReportFacts> FactsOfReport(Context* context, const std::string& package,
+                                  std::optional<common::Json> statement = {}) {
+  if (package.empty()) {
+    ASSIGN_OR_RETURN(OutageFacts outage, DescribeLog(context));
+    return ReportFacts{std::move(outage), std::move(statement)};
+  }
+  ASSIGN_OR_RETURN(ShownPackage shown, ShowPackage(context, package));
+  return ReportFacts{std::move(shown), std::move(statement)};
 }
 
-// A node of version 0.1.0 writes no statement. Then the page has what the commands print.
-Result<Answer> ReportOfOldNode(Context* context, const ReportOptions& options) {
+Result<ReportFacts> ReportOfOldNode(Context* context, const ReportOptions& options) {
   if (options.format != "markdown" || !options.from.empty() || !options.to.empty()) {
     return Status(Code::kPrecondition, Msg("this node is too old to write such a statement"),
                   Msg("upgrade it, or name another one with --at"));
   }
-  ASSIGN_OR_RETURN(Answer answer, FactsOfReport(context, options.package));
-  const std::string title =
-      Say(options.package.empty() ? Msg("Outage report") : Msg("Statement about a tender package"));
-  answer.layout = [title, facts = answer.layout](const common::Json& json) {
-    return "# " + title + "\n\n" + Say("as of {}", {TimestampText(WallUs(), 0, ReaderLanguage())}) +
-           "\n\n" + MarkdownBlock(facts(json)) + "\n" + Say("Place and date:") +
-           " ____________\n\n" + Say("Name, office and signature:") + " ____________\n";
-  };
-  return answer;
+  return FactsOfReport(context, options.package);
 }
 
 Result<v1::StatementRequest> StatementRequestOf(const ReportOptions& options) {
@@ -96,33 +132,23 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
   const std::string& at = context->selected.at;
   ASSIGN_OR_RETURN(const client::NodeView* const view,
                    at.empty() ? context->handle.BestNode() : context->handle.Site(at));
-  if (!view->status.has_release()) return ReportOfOldNode(context, options);
-  std::string text, facts;
-  const auto take = [&](const v1::StatementResponse& part) {
-    text += part.text();
-    facts += part.facts();
-    return true;
-  };
+  if (!view->status.has_release()) return AnswerOf(ReportOfOldNode(context, options));
   const auto node = context->handle.cluster()->Stubs(view->address);
-  RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take,
-                                     client::Deadline::Never(), client::kMayBeSilent));
+  ASSIGN_OR_RETURN(const common::NodeStatement statement,
+                   common::ReadStatement(node.get(), request));
   if (context->globals.output != "json") {
+    const std::string& text = statement.text;
     // It is a file, so it is not folded or coloured. But a node's text must not steer a terminal.
     for (size_t begin = 0, end = 0; begin < text.size(); begin = end + 1) {
       end = std::min(text.find('\n', begin), text.size());
       std::puts(PlainLine(std::string_view(text).substr(begin, end - begin)).c_str());
     }
-    return Answer{};
+    return Answer();
   }
-  const common::Json stated = ParseJson<common::Json>(facts, kOwnJson);
-  const bool named =
-      options.package.empty() || (stated.contains("package") && stated["package"].is_string());
-  if (!stated.is_object() || !named) {
+  if (!statement.facts) {
     return Status(Code::kCorrupt, Msg("the statement of {} cannot be read", {view->label()}));
   }
-  ASSIGN_OR_RETURN(Answer answer, FactsOfReport(context, stated.value("package", "")));
-  answer.json["statement"] = stated;
-  return answer;
+  return AnswerOf(FactsOfReport(context, statement.package, statement.facts));
 }
 
 }  // namespace
