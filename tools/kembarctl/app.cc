@@ -212,9 +212,9 @@ int Show(const CommandTraits& traits, const Context& context, const Result<Answe
 
     Print(as_json || traits.verbatim ? text : ForScreen(text, STDOUT_FILENO));
   }
-  const Status trouble = answer.ok() ? answer->trouble : answer.status();
-  if (trouble.ok()) return answer->code;
-  return Fail(traits, trouble, trouble.cause() == Cause::kWrongUsage ? kExitUsage : kExitFailed);
+  const Status error = answer.ok() ? answer->trouble : answer.status();
+  if (error.ok()) return answer->code;
+  return Fail(traits, error, error.cause() == Cause::kWrongUsage ? kExitUsage : kExitFailed);
 }
 
 int RunAndShow(const CommandLine::Run& run, const CommandTraits& traits, Context* context) {
@@ -556,7 +556,7 @@ int Main(int argc, char** argv) {
   line.Add("completion bash", Msg("For bash: save it as /etc/bash_completion.d/kembarctl"),
            [&app](Context*) {
              Print(kHead + Cases(app, app, "kembarctl") + kTail);
-             return Answer{};
+             return Answer();
            });
   // Commands that are added after this would inherit the option.
   app.set_help_all_flag("--help-all", Say("List every command"));

@@ -41,14 +41,13 @@ CompareReport Sample() {
   return report;
 }
 
-common::Json JsonOf(const CompareReport& report) {
-  return CompareJson(report, restore::Thresholds::BuiltIn(), "2019-08-06");
+DatabaseComparison ComparisonOf(const CompareReport& report, const char* date = "2019-08-06") {
+  return {report, restore::SumByMethod(report.missing, restore::Thresholds::BuiltIn(), date)};
 }
 
 TEST(CompareViewTest, SplitsWhatIsMissingByTheRulesOfTheDay) {
   const CompareReport report = Sample();
-  const auto& rules = restore::Thresholds::BuiltIn();
-  const common::Json then = CompareJson(report, rules, "2019-08-06")["missing_value"];
+  const common::Json then = ComparisonOf(report, "2019-08-06").Json()["missing_value"];
   EXPECT_EQ(then["total"], "340000006.00");
   EXPECT_EQ(then["tender_needed"]["count"], 1u);
   EXPECT_EQ(then["tender_needed"]["value"], "250000000.78");
@@ -56,14 +55,14 @@ TEST(CompareViewTest, SplitsWhatIsMissingByTheRulesOfTheDay) {
   EXPECT_EQ(then["direct_procurement_possible"]["value"], "90000000.22");
   EXPECT_EQ(then["unknown"]["count"], 2u);
   EXPECT_EQ(then["unknown"]["value"], "5");
-  const common::Json now = CompareJson(report, rules, "2026-11-24")["missing_value"];
+  const common::Json now = ComparisonOf(report, "2026-11-24").Json()["missing_value"];
   EXPECT_EQ(now["tender_needed"]["count"], 0u);
   EXPECT_EQ(now["direct_procurement_possible"]["value"], "340000001.00");
 }
 
 TEST(CompareViewTest, Json) {
   const CompareReport report = Sample();
-  const common::Json json = JsonOf(report);
+  const common::Json json = ComparisonOf(report).Json();
   EXPECT_EQ(json["identical"], 1960);
   EXPECT_EQ(json["as_of"], 812);
   EXPECT_EQ(json["boundary_lsn"], "0/16B3748");
@@ -78,7 +77,7 @@ TEST(CompareViewTest, Json) {
 
 TEST(CompareViewTest, TextIsForPeople) {
   const CompareReport report = Sample();
-  const std::string text = CompareText(JsonOf(report));
+  const std::string text = ComparisonOf(report).Text();
   EXPECT_THAT(text, HasSubstr("Rp 250,000,000.78"));
   EXPECT_THAT(text, HasSubstr("jadwal 3 rows: dtj_tglakhir; peserta 77 missing"));
   EXPECT_THAT(text, HasSubstr("identical 1,960, differing 1, missing 4, extra 0 packages"));
@@ -88,7 +87,7 @@ TEST(CompareViewTest, TextIsForPeople) {
 
 TEST(CompareViewTest, TablesThatTheLogDoesNotHaveAreNamed) {
   CompareReport report = Sample();
-  const auto text = [&report] { return CompareText(JsonOf(report)); };
+  const auto text = [&report] { return ComparisonOf(report).Text(); };
   EXPECT_THAT(text(), Not(HasSubstr("not compared")));
   report.tables_not_in_log = {{"public", "kontrak"}, {"public", "denda"}};
   EXPECT_THAT(text(), HasSubstr("does not have them: public.kontrak, public.denda\n"));

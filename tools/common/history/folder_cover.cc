@@ -163,4 +163,22 @@ Result<FileCovers> FindCover(LogReader* log, const v1::AsOf& as_of,
   return files;
 }
 
+Result<std::vector<FolderCover>> CountCover(LogReader* log, const std::string& folder) {
+  const std::string prefix = kDocumentPrefix + folder;
+  const auto is_in_it = [&prefix](const std::string& item) { return item.starts_with(prefix); };
+  ASSIGN_OR_RETURN(const FileCovers files, FindCover(log, {}, {folder}, is_in_it));
+  std::map<std::string, FolderCover> by_name;
+  for (const auto& [item, cover] : files) {
+    const std::string rest = item.substr(prefix.size());
+    FolderCover& counts = by_name[folder + rest.substr(0, rest.find('/') + 1)];
+    ++(cover == FileCover::kNeeded ? counts.needed : counts.covered);
+  }
+  std::vector<FolderCover> folders;
+  for (const auto& [name, counts] : by_name)
+    folders.push_back({name, counts.covered, counts.needed});
+  std::ranges::stable_sort(folders, std::greater(),
+                           [](const FolderCover& one) { return one.covered + one.needed; });
+  return folders;
+}
+
 }  // namespace kembar::history

@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "tools/common/history/log_reader.h"
 
@@ -26,5 +27,13 @@ using FileCovers = std::map<std::string, FileCover>;  // by item
 Result<FileCovers> FindCover(LogReader* log, const v1::AsOf& as_of,
                              const std::set<std::string>& folders,
                              const std::function<bool(const std::string&)>& is_asked);
+
+struct FolderCover {
+  std::string name;
+  uint64_t covered = 0, needed = 0;
+};
+// Counts the newest files of such a folder, for itself and for each folder directly in it. The
+// fullest ones come first.
+Result<std::vector<FolderCover>> CountCover(LogReader* log, const std::string& folder);
 
 }  // namespace kembar::history

@@ -19,46 +19,89 @@ struct LostCount {
   void Add(const v1::LostItem& item) { ++(item.stand_in() == 0 ? missing : older); }
 };
 
-common::Json LostCountsJson(const std::map<std::string, LostCount>& counts, const char* key) {
+using LostCounts = std::map<std::string, LostCount>;
+
+common::Json LostCountsJson(const LostCounts& counts, const char* key) {
   return common::ListOf(counts, [key](const auto& entry) -> common::Json {
     return {{key, entry.first}, {"missing", entry.second.missing}, {"older", entry.second.older}};
   });
 }
 
-common::Json LossesJson(const client::DamageLosses::List& lost) {
-  std::map<std::string, LostCount> tables, packages;
-  common::Json items = common::Json::array(), others = common::Json::array();
-  for (const auto& [names, item] : lost.items) {
-    const ItemName name = ParseItem(item.item());
-    if (name.kind == ItemKind::kRow) tables[name.table.Display()].Add(item);
-    packages[item.package()].Add(item);
-    common::Json& list = name.kind == ItemKind::kRow ? items : others;
-    if (list.size() == kLostItemsListed) continue;
-    list.push_back({{"package", item.package()},
-                    {"item", item.item()},
-                    {"index", item.index()},
-                    {"stand_in", common::OrNull(item.stand_in() != 0, item.stand_in())}});
-  }
-  const auto range = [](const auto& entry) -> common::Json {
-    return {{"first", entry.first}, {"last", entry.second}};
-  };
-  return {{"tables", LostCountsJson(tables, "table")},
-          {"packages", LostCountsJson(packages, "package")},
-          {"rows", items},
-          {"others", others},
-          {"unnamed", common::ListOf(lost.unnamed, range)}};
-}
+// The counts cover all lost items, although each list has only the first ones.
+struct DamageSummary {
+  LostCounts tables, packages;
+  std::vector<v1::LostItem> rows, others;
+  std::map<uint64_t, uint64_t> unnamed;
 
-Layout ShowLosses() {
-  const auto older = If("stand_in", Line("  an older version stands in for it"));
-  return Stack(
-      {Rows("damaged.tables",
-            "DAMAGED TABLE {table} | ROWS LOST {missing} | OLDER VERSION {older}"),
-       Rows("damaged.packages",
-            "DAMAGED PACKAGE {package} | LOST {missing} | OLDER VERSION {older}"),
-       Each("damaged.others", Stack({Line("lost: {item}"), older})),
-       Each("damaged.unnamed",
-            Line("lost: records {first:plain} to {last:plain}, whose contents are not known"))});
+  explicit DamageSummary(const client::DamageLosses::List& lost) : unnamed(lost.unnamed) {
+    for (const auto& [names, item] : lost.items) {
+      const ItemName name = ParseItem(item.item());
+      if (name.kind == ItemKind::kRow) tables[name.table.Display()].Add(item);
+      packages[item.package()].Add(item);
+      std::vector<v1::LostItem>& list = name.kind == ItemKind::kRow ? rows : others;
+      if (list.size() < kLostItemsListed) list.push_back(item);
+    }
+  }
+  common::Json Json() const {
+    const auto item = [](const v1::LostItem& one) -> common::Json {
+      return {{"package", one.package()},
+              {"item", one.item()},
+              {"index", one.index()},
+              {"stand_in", common::OrNull(one.stand_in() != 0, one.stand_in())}};
+    };
+    const auto range = [](const auto& entry) -> common::Json {
+      return {{"first", entry.first}, {"last", entry.second}};
+    };
+    return {{"tables", LostCountsJson(tables, "table")},
+            {"packages", LostCountsJson(packages, "package")},
+            {"rows", common::ListOf(rows, item)},
+            {"others", common::ListOf(others, item)},
+            {"unnamed", common::ListOf(unnamed, range)}};
+  }
+  std::string Text() const {
+    const auto counts = [](const auto& entry) {
+      return Columns(entry.first, entry.second.missing, entry.second.older);
+    };
+    std::string text = SayTable(
+        "DAMAGED TABLE {table} | ROWS LOST {missing} | OLDER VERSION {older}", tables, counts);
+    text += SayTable("DAMAGED PACKAGE {package} | LOST {missing} | OLDER VERSION {older}", packages,
+                     counts);
+    for (const v1::LostItem& one : others) {
+      text += SayLine("lost: {item}", one.item());
+      if (one.stand_in() != 0) text += SayLine("  an older version stands in for it");
+    }
+    for (const auto& [first, last] : unnamed)
+      text += SayLine("lost: records {first:plain} to {last:plain}, whose contents are not known",
+                      first, last);
+    return text;
+  }
+};
+
+struct IgnoredList {
+  std::vector<v1::Record> records;
+
+  common::Json Json() const { return RecordNames(records); }
+  std::string Text() const {
+    return SayLine(
+               "warning: {ignored:size} {record was|records were} ignored, because the source may "
+               "not write that item:",
+               records.size()) +
+           SayTable("IGNORED {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}",
+                    records, [](const v1::Record& one) {
+                      return Columns(one.index(), one.source(), one.package(), one.item());
+                    });
+  }
+};
+
+// The part becomes the last key of the answer's JSON, and the beginning of its text.
+template <CommandResult T>
+void AddToAnswer(const char* key, T part, Answer* answer) {
+  answer->json[key] = part.Json();
+  answer->layout = [part = std::move(part),
+                    rest = std::move(answer->layout)](const common::Json& json) {
+    const std::string first = part.Text();
+    return first + rest(json);
+  };
 }
 
 }  // namespace
@@ -81,25 +124,17 @@ void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignore
       node.ok() ? client::ForEachIgnored(node->get(), handle.log(), {}, add) : node.status();
   // All is restored already, so the command must not fail.
   if (!asked.ok()) Note(Msg("warning: the ignored records cannot be listed: {}", {asked.what()}));
-  const std::vector<v1::Record> records = ignored->list();
-  if (records.empty()) return;
-  answer->json["ignored"] = RecordNames(records);
-  answer->layout = Stack(
-      {Line("warning: {ignored:size} {record was|records were} ignored, because the source may not "
-            "write that item:"),
-       Rows("ignored", "IGNORED {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}"),
-       answer->layout});
+  IgnoredList list{ignored->list()};
+  if (!list.records.empty()) AddToAnswer("ignored", std::move(list), answer);
 }
 
 Result<Answer> WithLosses(Result<Answer> answer, const client::DamageLosses::List& lost) {
   if (lost.empty()) return answer;
-  const common::Json json = LossesJson(lost);
-  if (!answer.ok() || !answer->json.is_object()) {
-    NoteText(ShowLosses()({{"damaged", json}}));
-    if (!answer.ok()) return answer;
+  if (answer.ok() && answer->json.is_object()) {
+    AddToAnswer("damaged", DamageSummary(lost), &*answer);
   } else {
-    answer->json["damaged"] = json;
-    answer->layout = Stack({ShowLosses(), answer->layout});
+    NoteText(DamageSummary(lost).Text());
+    if (!answer.ok()) return answer;
   }
   if (!answer->trouble.ok()) PrintError(answer->trouble);
   answer->trouble = {Code::kCorrupt,

@@ -112,7 +112,48 @@ std::string ListedChangeText(const changes::ListedChange& change, const std::set
   return heading + "\n" + tables;
 }
 
-Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
+struct ListedChanges {
+  changes::ChangeList list;
+  FoundCommands commands;
+  size_t top = 0;
+  Msg next = {};  // empty: the commands of the reconciliations are the next steps
+
+  common::Json Json() const {
+    common::Json json = {{"changes", common::ListOf(list.largest, ListedChangeJson)},
+                         {"found", list.found},
+                         {"known_until", JsonTime(list.known_until_us)}};
+    json.update(FoundChangesJson(list, commands));
+    return json;
+  }
+  std::string Text() const {
+    std::vector<std::string> named;
+    for (const changes::ListedChange& one : list.largest) {
+      if (one.packages.size() == 1) named.push_back(*one.packages.begin());
+    }
+    const PackageLabels labels = LabelSource::Ask(named);
+    std::string text;
+    for (const changes::ListedChange& one : list.largest)
+      text += ListedChangeText(one, list.tables, labels);
+    if (list.found > list.largest.size()) {
+      text += Say("{} changes have overwritten or deleted rows. Choose with --table, --package, "
+                  "--since "
+                  "or --top.",
+                  {CountMsg(list.found)}) +
+              "\n";
+    }
+    text += FoundChangesText(list, commands, top);
+    if (text.empty())
+      text += Say("No change in that time has overwritten or deleted such rows. --since looks "
+                  "further back.") +
+              "\n";
+    text += Say("The log knows the database up to {}. If that is too early, see kembarctl status.",
+                {TimestampMsg(list.known_until_us)}) +
+            "\n";
+    return next.empty() ? text : text + NextText(Say(next));
+  }
+};
+
+Result<ListedChanges> RunChangeList(Context* context, const ChangeOptions& options) {
   changes::ChangeQuery query{.top = options.top, .by_harm = context->globals.output != "json"};
   if (!options.table.empty()) {
     ASSIGN_OR_RETURN(query.table, ParseTableName(options.table));
@@ -122,44 +163,18 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   query.packages = {packages.begin(), packages.end()};
   ASSIGN_OR_RETURN(const changes::ChangeList list, changes::ListChanges(log.get(), query));
-  std::vector<std::string> named;
-  for (const changes::ListedChange& one : list.largest) {
-    if (one.packages.size() == 1) named.push_back(*one.packages.begin());
-  }
-  const PackageLabels labels = LabelSource::Ask(named);
-  std::string text;
-  for (const changes::ListedChange& one : list.largest)
-    text += ListedChangeText(one, list.tables, labels);
-  if (list.found > list.largest.size()) {
-    text +=
-        Say("{} changes have overwritten or deleted rows. Choose with --table, --package, --since "
-            "or --top.",
-            {CountMsg(list.found)}) +
-        "\n";
-  }
-  common::Json json = {{"changes", common::ListOf(list.largest, ListedChangeJson)},
-                       {"found", list.found},
-                       {"known_until", JsonTime(list.known_until_us)}};
-  AddFoundChanges(*context, list, &json);
-  text += FoundChangesText(list, json, options.top);
-  if (text.empty())
-    text += Say("No change in that time has overwritten or deleted such rows. --since looks "
-                "further back.") +
-            "\n";
-  text += Say("The log knows the database up to {}. If that is too early, see kembarctl status.",
-              {TimestampMsg(list.known_until_us)}) +
-          "\n";
-  if (list.largest.empty() && !json["reconciliations"].empty()) return Answer{json, Fixed(text)};
+  ListedChanges listed{list, CommandsForFoundChanges(*context, list), options.top};
+  if (list.largest.empty() && !listed.commands.empty()) return listed;
   // Kembar cannot know which change was a mistake. An undo looks the same, and is newer.
   const std::string table = options.table.empty() ? "TABLE" : ShellWord(options.table);
-  const Msg next =
+  listed.next =
       list.largest.empty()
           ? Msg("if rows are missing all the same, restore them as of a time before that: {}",
                 {"sudo " + CommandForLog(*context, "restore postgres --dsn DSN --table " + table +
                                                        " --as-of TIME")})
           : Msg("undo the wrong change, with its number for N: {}",
                 {"sudo " + CommandForLog(*context, "change undo N")});
-  return Answer{json, Stack({Fixed(text), NextLine(next)})};
+  return listed;
 }
 
 // ---- change undo -------------------------------------------------------------------------------
@@ -194,50 +209,14 @@ common::Json HeldRowJson(const changes::HeldRow& row) {
   return json;
 }
 
-// The later change that wrote most of the staying values.
-common::Json OvertakenJson(const std::map<uint64_t, uint64_t>& rows) {
-  const auto most = std::ranges::max_element(rows, {}, [](const auto& one) { return one.second; });
-  return most == rows.end() ? common::Json()
-                            : common::Json{{"change", most->first}, {"rows", most->second}};
+// The later change that wrote most of the staying values, and their number of rows. Null: none.
+const std::pair<const uint64_t, uint64_t>* MostOvertaking(const changes::UndoReport& report) {
+  const auto most =
+      std::ranges::max_element(report.overtaken, {}, [](const auto& one) { return one.second; });
+  return most == report.overtaken.end() ? nullptr : &*most;
 }
 
-common::Json UndoJson(const changes::UndoReport& report) {
-  changes::TableUndo all;
-  const common::Json tables =
-      common::ListOf(report.tables, [&all](const auto& one) -> common::Json {
-        all.updated += one.second.updated;
-        all.values += one.second.values;
-        all.returned += one.second.returned;
-        return {{"name", one.first.Display()},
-                {"updated", one.second.updated},
-                {"values", one.second.values},
-                {"returned", one.second.returned}};
-      });
-  return {{"updated", all.updated},
-          {"values", all.values},
-          {"returned", all.returned},
-          {"tables", tables},
-          {"staying", common::ListOf(report.staying, NamedRowJson)},
-          {"overtaken_by", OvertakenJson(report.overtaken)},
-          {"held_back", common::ListOf(report.held_back, HeldRowJson)},
-          {"files", common::ListOf(report.files.brought, common::JsonPath)},
-          {"missing_files", common::ListOf(report.files.missing,
-                                           [](const files::DocumentTrouble& one) -> common::Json {
-                                             return {{"package", one.package},
-                                                     {"path", common::JsonPath(one.path)},
-                                                     {"why", one.why}};
-                                           })},
-          {"unchecked_files", report.files.unchecked},
-          {"deleted_later", common::ListOf(report.deleted_later, NamedRowJson)},
-          {"inserted", common::ListOf(report.inserted, NamedRowJson)},
-          {"reinserted", common::ListOf(report.reinserted, NamedRowJson)},
-          {"dropped_columns", report.dropped},
-          {"lacking_objects", report.lacking_objects},
-          {"raised_sequences", RaisedSequencesJson(report.sequences)},
-          {"locked_seconds", report.locked_s}};
-}
-
-Layout ShowUndoPlan(const changes::UndoReport& report) {
+std::string UndoPlanText(const changes::UndoReport& report) {
   constexpr size_t kValueCharacters = 24;
   const auto shown = [](const capture::Value& value) {
     return value ? "'" + FirstCharactersOf(*value, kValueCharacters) + "'" : "NULL";
@@ -252,58 +231,88 @@ Layout ShowUndoPlan(const changes::UndoReport& report) {
                            {row, one.columns.front(), shown(one.now), shown(one.earlier)})) +
                 "\n";
   }
-  return Stack(
-      {Rows("tables", "TABLE {name} | VALUES TO SET BACK {values} | ROWS TO BRING BACK {returned}"),
-       examples.empty() ? Stack({}) : Stack({Line("For example:"), Fixed(examples)}),
-       If("files", Line("{files:size} deleted {file comes|files come} back."))});
+  std::string text =
+      SayTable("TABLE {name} | VALUES TO SET BACK {values} | ROWS TO BRING BACK {returned}",
+               report.tables, [](const auto& one) {
+                 return Columns(one.first.Display(), one.second.values, one.second.returned);
+               });
+  if (!examples.empty()) text += SayLine("For example:") + Say(examples);
+  if (const size_t files = report.files.brought.size(); files > 0)
+    text += SayLine("{files:size} deleted {file comes|files come} back.", files);
+  return text;
 }
 
-Layout ShowWhatStays() {
+std::string WhatStaysText(const changes::UndoReport& report) {
   constexpr size_t kValuesShown = 10, kRowsShown = 5;
-  const auto rows = [](const std::string& path) {
-    return FirstRows(path, kRowsShown, Rows(path, "PACKAGE {package} | TABLE {table} | KEY {key}"));
+  const auto columns = [](const changes::NamedRow& row) {
+    return Columns(row.package, row.table.Display(), row.key,
+                   common::OrNull(!row.columns.empty(), row.columns));
   };
-  return Stack(
-      {If("staying", Line("These values were changed later, so they stay. Check them in SPSE:")),
-       FirstRows(
-           "staying", kValuesShown,
-           Rows("staying", "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}")),
-       If("deleted_later", Line("These rows were deleted later, so they are not restored:")),
-       rows("deleted_later"),
-       If("inserted", Line("These rows were inserted. The undo does not delete them:")),
-       rows("inserted"),
-       If("reinserted", Line("These rows were only saved again under new keys, so they stay:")),
-       rows("reinserted"), If("held_back", Line("These rows are held back. Check them in SPSE:")),
-       FirstRows("held_back", kValuesShown,
-                 Rows("held_back", "PACKAGE {package} | TABLE {table} | KEY {key} | REASON {why}")),
-       If("missing_files", Line("Warning: these files of the deleted rows are still missing:")),
-       FirstRows("missing_files", kRowsShown,
-                 Each("missing_files", Line("  {path:file}: {why}")))});
+  const auto reason = [](const changes::HeldRow& row) {
+    return Columns(row.package, row.table.Display(), row.key,
+                   DescribeObstacle(row.obstacle).second);
+  };
+  std::string text;
+  const auto add = [&text](const std::string& title, const std::string& rows) {
+    if (!rows.empty()) text += title + rows;
+  };
+  add(SayLine("These values were changed later, so they stay. Check them in SPSE:"),
+      SayTable("PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}",
+               FirstShown(report.staying, kValuesShown), columns) +
+          NotShownLine(report.staying.size(), kValuesShown));
+  add(SayLine("These rows were deleted later, so they are not restored:"),
+      RowKeysText(report.deleted_later, kRowsShown));
+  add(SayLine("These rows were inserted. The undo does not delete them:"),
+      RowKeysText(report.inserted, kRowsShown));
+  add(SayLine("These rows were only saved again under new keys, so they stay:"),
+      RowKeysText(report.reinserted, kRowsShown));
+  add(SayLine("These rows are held back. Check them in SPSE:"),
+      SayTable("PACKAGE {package} | TABLE {table} | KEY {key} | REASON {why}",
+               FirstShown(report.held_back, kValuesShown), reason) +
+          NotShownLine(report.held_back.size(), kValuesShown));
+  std::string missing;
+  for (const files::DocumentTrouble& file : FirstShown(report.files.missing, kRowsShown))
+    missing += SayLine("  {path:file}: {why}", common::JsonPath(file.path), file.why);
+  add(SayLine("Warning: these files of the deleted rows are still missing:"),
+      missing + NotShownLine(report.files.missing.size(), kRowsShown));
+  return text;
 }
 
-Layout ShowUndoWarnings() {
-  return Stack({If("dropped_columns", Line("Warning: these columns were dropped, so their values "
-                                           "are not restored: {dropped_columns}")),
-                If("tables", Line("Warning: what was computed from a wrong value stays wrong."))});
+std::string UndoWarningsText(const changes::UndoReport& report) {
+  std::string text;
+  if (!report.dropped.empty()) {
+    text += SayLine(
+        "Warning: these columns were dropped, so their values are not restored: {dropped_columns}",
+        report.dropped);
+  }
+  if (report.tables.empty()) return text;
+  return text + SayLine("Warning: what was computed from a wrong value stays wrong.");
 }
 
 // One line for each kind of thing that the undo leaves.
-Layout CountWhatStays() {
-  return Stack(
-      {If("staying", Line("Later values stay in {staying:size} {row|rows}.")),
-       If("deleted_later", Line("{deleted_later:size} {row was|rows were} deleted later, and "
-                                "{is|are} not restored.")),
-       If("held_back", Line("{held_back:size} {row is|rows are} held back.")),
-       If("missing_files", Line("{missing_files:size} {file is|files are} still missing."))});
+std::string CountWhatStays(const changes::UndoReport& report) {
+  std::string text;
+  if (const size_t rows = report.staying.size(); rows > 0)
+    text += SayLine("Later values stay in {staying:size} {row|rows}.", rows);
+  if (const size_t rows = report.deleted_later.size(); rows > 0) {
+    text += SayLine(
+        "{deleted_later:size} {row was|rows were} deleted later, and {is|are} not restored.", rows);
+  }
+  if (const size_t rows = report.held_back.size(); rows > 0)
+    text += SayLine("{held_back:size} {row is|rows are} held back.", rows);
+  if (const size_t files = report.files.missing.size(); files > 0)
+    text += SayLine("{missing_files:size} {file is|files are} still missing.", files);
+  return text;
 }
 
 Status ConfirmUndo(Context* context, const changes::UndoReport& report) {
-  const Layout preview =
-      Stack({ShowUndoPlan(report), CountWhatStays(),
-             If("inserted", Line("{inserted:size} inserted {row is|rows are} not deleted.")),
-             ShowUndoWarnings(),
-             If("tables", Line("SPSE waits for these tables while the undo writes."))});
-  NoteText(preview(UndoJson(report)));
+  std::string preview = UndoPlanText(report) + CountWhatStays(report);
+  if (const size_t rows = report.inserted.size(); rows > 0)
+    preview += SayLine("{inserted:size} inserted {row is|rows are} not deleted.", rows);
+  preview += UndoWarningsText(report);
+  if (!report.tables.empty())
+    preview += SayLine("SPSE waits for these tables while the undo writes.");
+  NoteText(preview);
   return context->terminal.Confirm(Msg("Type {} to go on:", {"undo"}), "undo");
 }
 
@@ -321,62 +330,56 @@ std::string CommandForFiles(const Context& context, const changes::UndoOptions& 
   return RestoreFilesCommand(context, items, files.as_of, files.dir);
 }
 
+// A package that is incomplete after the undo.
+struct LackingPackage {
+  std::string package;
+  std::set<std::string> files;  // encoded paths, and numbers that lead to no file
+  std::string command;
+
+  std::string Text() const {
+    std::vector<std::string> names;
+    for (const std::string& file : files) names.push_back(PercentToBytes(file));
+    const std::string line =
+        package == kNoPackage
+            ? Say("Warning: rows outside the packages name missing files: {}", {Join(names, ", ")})
+            : Say("Warning: {} is incomplete now. It lacks: {}",
+                  {TenderWithKeyMsg(LabelIn(LabelSource::Ask({package}), package)),
+                   Join(names, ", ")});
+    return line + "\n  " + Printable(command) + "\n";
+  }
+};
+
 // With --as-of, `restore package` brings only what the rows name then, and no withdrawn bid.
-common::Json IncompleteJson(const Context& context, const changes::UndoReport& report,
-                            const std::string& dir) {
-  if (!report.incomplete.ok()) return {};
-  return common::ListOf(*report.incomplete, [&](const auto& one) -> common::Json {
-    const auto& [package, lacks] = one;
-    const std::string& log = context.handle.options().log;
-    std::string command =
-        common::ApplicationCommand("restore package " + ShellWord(package) + " --as-of " +
-                                   std::to_string(report.checked_at) + " --keep-newer") +
-        (log.empty() ? "" : " --log " + ShellWord(log));
+std::vector<LackingPackage> LackingPackages(const Context& context,
+                                            const changes::UndoReport& report,
+                                            const std::string& dir) {
+  std::vector<LackingPackage> all;
+  if (!report.incomplete.ok()) return all;
+  for (const auto& [package, lacks] : *report.incomplete) {
+    LackingPackage one{package, lacks.numbers,
+                       KeepNewerCommand(context, package, report.checked_at)};
     if (!lacks.differing.empty())
-      command = CommandForLog(context, "package show " + ShellWord(package));
-    if (package == kNoPackage) command = RestoreFilesCommand(context, lacks.missing, 0, dir);
-    std::set<std::string> files = lacks.numbers;
+      one.command = CommandForLog(context, "package show " + ShellWord(package));
+    if (package == kNoPackage) one.command = RestoreFilesCommand(context, lacks.missing, 0, dir);
     for (const auto* items : {&lacks.missing, &lacks.differing}) {
       for (const std::string& item : *items)
-        files.insert(common::JsonPath(files::PathOfItem(item)));
+        one.files.insert(common::JsonPath(files::PathOfItem(item)));
     }
-    return {{"package", package}, {"files", files}, {"command", command}};
-  });
-}
-
-Layout ShowIncomplete(const changes::UndoReport& report) {
-  constexpr size_t kPackagesShown = 20;
-  if (!report.incomplete.ok()) {
-    return Fixed(Msg("Warning: it is not known whether the packages are complete now: {}",
-                     {report.incomplete.status().what()}) +
-                 "\n");
+    all.push_back(std::move(one));
   }
-  const Layout package = [](const common::Json& one) {
-    std::vector<std::string> names;
-    for (const common::Json& file : one["files"])
-      names.push_back(PercentToBytes(file.get<std::string>()));
-    const std::string key = one["package"];
-    const Msg line =
-        key == kNoPackage
-            ? Msg("Warning: rows outside the packages name missing files: {}", {Join(names, ", ")})
-            : Msg("Warning: {} is incomplete now. It lacks: {}",
-                  {TenderWithKeyMsg(LabelIn(LabelSource::Ask({key}), key)), Join(names, ", ")});
-    return Fixed(line + "\n")(one) + "  " + Printable(one["command"].get<std::string>()) + "\n";
-  };
-  return FirstRows("incomplete", kPackagesShown, Each("incomplete", package));
+  return all;
 }
 
-// What a person can do about the things that stay.
-Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
-                     const changes::UndoReport& report) {
+// What a person can do about the rows that stay.
+Msg UndoHints(const Context& context, const changes::UndoOptions& undo,
+              const changes::UndoReport& report) {
   Msg hints;
-  if (const common::Json most = OvertakenJson(report.overtaken); !most.is_null()) {
-    const auto change = most.at("change").get<uint64_t>();
+  if (const auto* const most = MostOvertaking(report)) {
     std::set<uint64_t> all = undo.changes;
-    all.insert(change);
+    all.insert(most->first);
     hints += Msg("Change {} wrote the later values in {} {row|rows}. Only if it is a mistake too, "
                  "or an undo of one: {}",
-                 {change, CountMsg(report.overtaken.at(change)), UndoCommand(context, all)}) +
+                 {most->first, CountMsg(most->second), UndoCommand(context, all)}) +
              "\n";
   }
   const auto first = [&report](changes::UndoObstacle::Kind kind) {
@@ -391,40 +394,109 @@ Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
   }
   if (first(changes::UndoObstacle::Kind::kFileTaken) != report.held_back.end())
     hints += Msg("If no row needs the other file, move it away and run the undo again.") + "\n";
-  return Stack(
-      {Fixed(hints),
-       If("unchecked_files", Line("The uploads folder was not available, so {unchecked_files} "
-                                  "{file was|files were} only checked in the log.")),
-       If("files_command",
-          Line("On SPSE's server, this brings back the missing files: {files_command}"))});
+  return hints;
 }
 
-Layout ShowUndo(const changes::UndoReport& report, bool dry_run, const Layout& hints) {
-  if (report.tables.empty() && report.files.brought.empty()) {
-    const bool whole = report.staying.empty() && report.deleted_later.empty() &&
-                       report.held_back.empty() && report.files.missing.empty();
-    return Stack({ShowWhatStays(), ShowUndoWarnings(),
-                  whole ? Line("Nothing was changed, because nothing is left to undo.")
-                        : Line("Nothing was changed."),
-                  CountWhatStays(), hints});
-  }
-  if (dry_run) {
-    return Stack({ShowUndoPlan(report), ShowWhatStays(), ShowUndoWarnings(), DryRunLine()});
-  }
-  return Stack(
-      {ShowWhatStays(), RaisedSequences(),
-       If("lacking_objects",
-          Line("Warning: the rows name {lacking_objects:size} large {object|objects} that "
-               "neither the database nor the log has.")),
-       If("tables",
-          Line("Undone: {values} {value|values} and {returned} deleted {row|rows} are back. "
-               "SPSE waited up to {locked_seconds} s.")),
-       If("files", Line("{files:size} deleted {file is|files are} back.")), CountWhatStays(), hints,
-       ShowIncomplete(report),
-       NextLine(Msg("tell the committees, so that they check what was computed meanwhile."))});
-}
+struct UndoneChanges {
+  changes::UndoReport report;
+  std::set<uint64_t> numbers;
+  bool dry_run = false;
+  std::vector<LackingPackage> incomplete;
+  double seconds = 0;
+  std::string files_command;
+  Msg hints;
 
-Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
+  common::Json Json() const {
+    const auto table = [](const auto& one) -> common::Json {
+      return {{"name", one.first.Display()},
+              {"updated", one.second.updated},
+              {"values", one.second.values},
+              {"returned", one.second.returned}};
+    };
+    const auto package = [](const LackingPackage& one) -> common::Json {
+      return {{"package", one.package}, {"files", one.files}, {"command", one.command}};
+    };
+    const changes::TableUndo all = report.Total();
+    const auto* const most = MostOvertaking(report);
+    return {{"updated", all.updated},
+            {"values", all.values},
+            {"returned", all.returned},
+            {"tables", common::ListOf(report.tables, table)},
+            {"staying", common::ListOf(report.staying, NamedRowJson)},
+            {"overtaken_by", most == nullptr
+                                 ? common::Json()
+                                 : common::Json{{"change", most->first}, {"rows", most->second}}},
+            {"held_back", common::ListOf(report.held_back, HeldRowJson)},
+            {"files", common::ListOf(report.files.brought, common::JsonPath)},
+            {"missing_files", restore::FileProblemsJson(report.files.missing)},
+            {"unchecked_files", report.files.unchecked},
+            {"deleted_later", common::ListOf(report.deleted_later, NamedRowJson)},
+            {"inserted", common::ListOf(report.inserted, NamedRowJson)},
+            {"reinserted", common::ListOf(report.reinserted, NamedRowJson)},
+            {"dropped_columns", report.dropped},
+            {"lacking_objects", report.lacking_objects},
+            {"raised_sequences", RaisedSequencesJson(report.sequences)},
+            {"locked_seconds", report.locked_s},
+            {"changes", numbers},
+            {"incomplete", common::OrNull(!dry_run && report.incomplete.ok(),
+                                          common::ListOf(incomplete, package))},
+            {"dry_run", dry_run},
+            {"seconds", seconds},
+            {"files_command", common::OrNull(!files_command.empty(), files_command)}};
+  }
+  std::string Text() const {
+    std::string text = WhatStaysText(report);
+    if (report.tables.empty() && report.files.brought.empty()) {
+      return text + UndoWarningsText(report) +
+             (report.IsComplete() ? SayLine("Nothing was changed, because nothing is left to undo.")
+                                  : SayLine("Nothing was changed.")) +
+             WhatIsLeftText();
+    }
+    if (dry_run) return UndoPlanText(report) + text + UndoWarningsText(report) + DryRunLine();
+    text += RaisedSequencesText(report.sequences);
+    if (const size_t objects = report.lacking_objects.size(); objects > 0) {
+      text += SayLine(
+          "Warning: the rows name {lacking_objects:size} large {object|objects} that neither the "
+          "database nor the log has.",
+          objects);
+    }
+    if (!report.tables.empty()) {
+      text += SayLine(
+          "Undone: {values} {value|values} and {returned} deleted {row|rows} are back. SPSE waited "
+          "up to {locked_seconds} s.",
+          report.Total().values, report.Total().returned, report.locked_s);
+    }
+    if (const size_t files = report.files.brought.size(); files > 0)
+      text += SayLine("{files:size} deleted {file is|files are} back.", files);
+    return text + WhatIsLeftText() + IncompleteText() +
+           NextText(Say("tell the committees, so that they check what was computed meanwhile."));
+  }
+  std::string WhatIsLeftText() const {
+    std::string text = CountWhatStays(report) + Say(hints);
+    if (report.files.unchecked > 0) {
+      text += SayLine(
+          "The uploads folder was not available, so {unchecked_files} {file was|files were} only "
+          "checked in the log.",
+          report.files.unchecked);
+    }
+    if (files_command.empty()) return text;
+    return text + SayLine("On SPSE's server, this brings back the missing files: {files_command}",
+                          files_command);
+  }
+  std::string IncompleteText() const {
+    constexpr size_t kPackagesShown = 20;
+    if (!report.incomplete.ok()) {
+      return Say("Warning: it is not known whether the packages are complete now: {}",
+                 {report.incomplete.status().what()}) +
+             "\n";
+    }
+    std::string text;
+    for (const LackingPackage& one : FirstShown(incomplete, kPackagesShown)) text += one.Text();
+    return text + NotShownLine(incomplete.size(), kPackagesShown);
+  }
+};
+
+Result<UndoneChanges> RunChangeUndo(Context* context, const ChangeOptions& options) {
   const int64_t start_ns = MonoNs();
   changes::UndoOptions undo{.dsn = options.dsn, .dry_run = options.dry_run};
   for (const std::string& text : options.numbers) {
@@ -446,16 +518,13 @@ Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
   if (undo.dsn.empty()) return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
   undo.confirm = [context](const changes::UndoReport& plan) { return ConfirmUndo(context, plan); };
   ASSIGN_OR_RETURN(const changes::UndoReport report, changes::Undo(context->handle, undo));
-  common::Json json = UndoJson(report);
-  json["changes"] = undo.changes;
-  json["incomplete"] =
-      options.dry_run ? common::Json() : IncompleteJson(*context, report, undo.uploads.dir);
-  json["dry_run"] = options.dry_run;
-  json["seconds"] = SecondsSince(start_ns);
-  const std::string for_files = CommandForFiles(*context, undo, report.files);
-  json["files_command"] = common::OrNull(!for_files.empty(), for_files);
-  return Answer{std::move(json),
-                ShowUndo(report, options.dry_run, ShowUndoHints(*context, undo, report))};
+  return UndoneChanges{.report = report,
+                       .numbers = undo.changes,
+                       .dry_run = options.dry_run,
+                       .incomplete = LackingPackages(*context, report, undo.uploads.dir),
+                       .seconds = SecondsSince(start_ns),
+                       .files_command = CommandForFiles(*context, undo, report.files),
+                       .hints = UndoHints(*context, undo, report)};
 }
 
 }  // namespace

@@ -12,16 +12,19 @@
 
 namespace kembar::ctl {
 
-// Returns the answer of `compare postgres`. The thresholds of `date` decide which of the missing
-// packages need a tender.
-common::Json CompareJson(const restore::CompareReport& report,
-                         const restore::Thresholds& thresholds, const std::string& date);
+// Its text is for the Pokja (the tender committee): the packages with their titles and values, and
+// which of them must be tendered again.
+struct DatabaseComparison {
+  restore::CompareReport report;
+  restore::ValueByMethod missing_value;
+
+  common::Json Json() const;
+  std::string Text() const;
+  int ExitCode() const;
+};
+
 // The line that names the tables which the log does not have, if there are any.
 std::string NotInLogText(const std::vector<TableName>& tables);
-Layout NotInLog();
-// Turns the result of CompareJson into text: the packages with their titles and values, and which
-// of them must be tendered again.
-std::string CompareText(const common::Json& json);
 
 // Returns "source", "as_of", "boundary_lsn" and "boundary_time", and then the fields of `more`.
 common::Json WithBoundary(const history::TransactionBoundary& boundary, const common::Json& more);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_incident.cc — `incident list`, `close`, `accept` and `expect`.
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
@@ -16,6 +16,7 @@
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
+#include "tools/kembarctl/restore/repair_notes.h"
 #include "tools/restore/plan/incidents.h"
 
 namespace kembar::ctl {
@@ -47,13 +48,8 @@ common::Json JsonOfIncident(const Incident& incident) {
 
 std::string TextOfIncident(const Incident& incident) {
   std::string text = Printable(AlarmText(IncidentAlarm(incident), ReaderLanguage())) + "\n";
-  const auto joined = [](const std::vector<std::string>& all) {
-    std::string names;
-    for (const std::string& name : all) names += (names.empty() ? "" : ", ") + name;
-    return names;
-  };
   if (!incident.tables.empty()) {
-    text += "  " + Say("The tables: {}", {joined(incident.tables)}) + "\n";
+    text += "  " + Say("The tables: {}", {Join(incident.tables, ", ")}) + "\n";
   }
   if (!incident.examples.empty()) {
     constexpr size_t kTendersNamed = 3;
@@ -62,7 +58,7 @@ std::string TextOfIncident(const Incident& incident) {
     // There may be many ended incidents, and each would cost a call.
     const PackageLabels labels = incident.end ? PackageLabels() : LabelSource::Ask(named);
     for (std::string& package : named) package = Say(TenderWithKeyMsg(LabelIn(labels, package)));
-    text += "  " + Say("The packages with the highest values: {}", {joined(named)}) + "\n";
+    text += "  " + Say("The packages with the highest values: {}", {Join(named, ", ")}) + "\n";
   }
   if (!incident.end) return text + "  " + Say("It is open.") + "\n";
   const IncidentEnd& end = *incident.end;
@@ -73,17 +69,8 @@ std::string TextOfIncident(const Incident& incident) {
          "\n";
 }
 
-// What people have accepted for good, and how to accept the open losses that may be clean-ups.
-Result<std::string> RoutinesText(const client::LogHandle& handle,
-                                 const std::vector<Incident>& all) {
-  ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  ASSIGN_OR_RETURN(const IncidentRegistry registry,
-                   client::ReadIncidentRegistry(node.get(), handle.log(), {}));
-  std::string text;
-  for (const std::string& place : registry.routines()) {
-    text += Say("The clean-ups of {} are accepted for good.", {Printable(PercentToBytes(place))}) +
-            "\n";
-  }
+// The commands that accept those open losses which may be clean-ups.
+std::vector<std::string> AcceptCommands(const Context& context, const std::vector<Incident>& all) {
   std::set<std::string> options;
   for (const Incident& one : all) {
     if (one.end) continue;
@@ -92,73 +79,101 @@ Result<std::string> RoutinesText(const client::LogHandle& handle,
       if (one.expiry) options.insert("--table " + ShellWord(Printable(PercentToBytes(table))));
     }
   }
-  if (options.empty()) return text;
-  text +=
-      Say("If SPSE deletes these automatically, and nobody needs them, accept that permanently:") +
-      "\n";
-  const std::string log = handle.options().log.empty() ? "" : " --log " + ShellWord(handle.log());
-  for (const std::string& option : options) {
-    text.append("  kembarctl incident accept ").append(option).append(log) += " --reason TEXT\n";
-  }
-  return text;
+  const std::string log =
+      context.handle.options().log.empty() ? "" : " --log " + ShellWord(context.handle.log());
+  std::vector<std::string> commands;
+  for (const std::string& option : options)
+    commands.emplace_back("kembarctl incident accept ").append(option).append(log) +=
+        " --reason TEXT";
+  return commands;
 }
 
-// An agent waits briefly before it writes an incident, because a migration may fill its tables
-// again. So a loss without an incident is listed only if no agent can have written one in time.
-Result<Answer> RunIncidentList(Context* context) {
-  constexpr int64_t kAgentNeedsUs = 90'000'000;
-  ASSIGN_OR_RETURN(std::vector<Incident> all, restore::AllIncidents(context->handle));
-  const bool has_primary = context->handle.cluster()->Primary(context->handle.log()) != nullptr;
-  const size_t unjudged = std::erase_if(all, [has_primary](const Incident& incident) {
-    return incident.index == 0 && has_primary &&
-           WallUs() - incident.last_good_time_us < kAgentNeedsUs;
-  });
-  std::string text =
-      all.empty() && unjudged == 0 ? Say("This log has had no incident.") + "\n" : "";
-  if (unjudged > 0) {
-    text += Say("Much was lost just now, and the agent has not judged that yet. Repeat this "
-                "command in two minutes.") +
-            "\n";
-  }
-  for (const bool ended : {true, false}) {  // the open ones must be on the last screen
-    for (const Incident& one : all) {
-      if (one.end.has_value() == ended) text += TextOfIncident(one);
+struct IncidentList {
+  std::vector<Incident> all;
+  bool has_unjudged = false;
+  std::set<std::string> routines = {};  // the tables and folders whose clean-ups are accepted
+  std::vector<std::string> accept_commands = {};
+  std::vector<Alarm> unseen_deletions = {};
+  std::vector<Situation> situations = {};  // those that an open incident is part of
+
+  common::Json Json() const { return common::ListOf(all, JsonOfIncident); }
+  std::string Text() const {
+    std::string text;
+    if (has_unjudged) {
+      text += Say("Much was lost just now, and the agent has not judged that yet. Repeat this "
+                  "command in two minutes.") +
+              "\n";
+    } else if (all.empty()) {
+      text += Say("This log has had no incident.") + "\n";
     }
+    for (const bool ended : {true, false}) {  // the open ones must be on the last screen
+      for (const Incident& one : all) {
+        if (one.end.has_value() == ended) text += TextOfIncident(one);
+      }
+    }
+    for (const std::string& name : routines) {
+      text += Say("The clean-ups of {} are accepted for good.", {Printable(PercentToBytes(name))}) +
+              "\n";
+    }
+    if (!accept_commands.empty()) {
+      text += Say("If SPSE deletes these automatically, and nobody needs them, accept that "
+                  "permanently:") +
+              "\n";
+    }
+    for (const std::string& command : accept_commands) text += "  " + command + "\n";
+    for (const Alarm& alarm : unseen_deletions)
+      text += Printable(AlarmText(alarm, ReaderLanguage())) + "\n";
+    for (const Situation& one : situations) text += Say(common::StepsText(one.steps));
+    return text;
   }
-  ASSIGN_OR_RETURN(const std::string routines, RoutinesText(context->handle, all));
-  text += routines;
+};
+
+Result<IncidentRegistry> ReadRegistry(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  return client::ReadIncidentRegistry(node.get(), handle.log(), {});
+}
+
+Result<IncidentList> RunIncidentList(Context* context) {
+  IncidentList list;
+  ASSIGN_OR_RETURN(list.all, restore::AllIncidents(context->handle));
+  list.has_unjudged = restore::DropUnjudged(context->handle, &list.all);
+  ASSIGN_OR_RETURN(const IncidentRegistry registry, ReadRegistry(context->handle));
+  list.routines = registry.routines();
+  list.accept_commands = AcceptCommands(*context, list.all);
   // A node may not raise the alarm of a very new incident yet.
   common::LogView view =
       common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log());
   view.names_log = !context->globals.log.empty();
   for (const common::AlarmRow& row : view.notes) {
     if (row.alarm && row.alarm->condition == Condition::kDeletionsUnseen)
-      text += Printable(AlarmText(*row.alarm, ReaderLanguage())) + "\n";
+      list.unseen_deletions.push_back(*row.alarm);
   }
   std::erase_if(view.alarms, [](const common::AlarmRow& row) {
     return row.alarm && IsAboutIncident(*row.alarm);
   });
   const size_t others = view.alarms.size();
-  for (const Incident& one : all) {
+  for (const Incident& one : list.all) {
     if (!one.end && !one.expiry) view.alarms.push_back({.alarm = IncidentAlarm(one)});
   }
   for (const Situation& one : common::SituationsIn(view)) {
-    if (std::ranges::max(one.alarms) >= others) text += Say(common::StepsText(one.steps));
+    if (std::ranges::max(one.alarms) >= others) list.situations.push_back(one);
   }
-  return Answer{common::ListOf(all, JsonOfIncident), Fixed(text)};
+  return list;
 }
 
-Status EndExpiriesOf(const std::set<std::string>& tables, const std::vector<Incident>& all,
-                     const Context& context) {
-  const auto is_meant = [&tables](const std::string& table) { return tables.contains(table); };
-  for (const Incident& one : all) {
-    if (!one.expiry || one.end || !std::ranges::all_of(one.tables, is_meant)) continue;
-    RETURN_IF_ERROR(restore::EndIncident(context.handle, one, context.selected.reason));
-  }
-  return {};
-}
+struct IncidentClosing {
+  std::string id;
+  bool closed_now = false;
+  std::string next;
 
-Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options) {
+  common::Json Json() const { return {{"id", id}, {"open", false}, {"closed_now", closed_now}}; }
+  std::string Text() const {
+    if (!closed_now) return SayLine("Incident {id} was closed already.", id);
+    return SayLine("Incident {id} is closed. The log keeps its history.", id) + next;
+  }
+};
+
+Result<IncidentClosing> RunIncidentClose(Context* context, const IncidentOptions& options) {
   const std::string& reason = context->selected.reason;
   if (reason.find_first_not_of(" \t") == std::string::npos) {
     return WrongUsage(Msg("an incident is closed only with a reason"),
@@ -172,28 +187,26 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
                   Msg("kembarctl incident list"));
   }
   std::erase_if(found, [](const Incident& incident) { return incident.end.has_value(); });
-  const common::Json answer = {{"id", options.id}, {"open", false}, {"closed_now", !found.empty()}};
-  if (found.empty()) return Answer{answer, Line("Incident {id} was closed already.")};
-  const Layout closed =
-      Stack({Line("Incident {id} is closed. The log keeps its history."), NextIsStatus(*context)});
+  IncidentClosing closing{options.id, !found.empty(), NextStatusText(*context)};
+  if (found.empty()) return closing;
   for (const Incident& incident : found) Note(AlarmMsg(IncidentAlarm(incident)));
   if (std::ranges::all_of(found, &Incident::expiry)) {  // its warning stands for the later ones too
     const std::set<std::string> tables(found[0].tables.begin(), found[0].tables.end());
-    RETURN_IF_ERROR(EndExpiriesOf(tables, all, *context));
-    return Answer{answer, closed};
+    RETURN_IF_ERROR(restore::EndExpiries(context->handle, all, tables, reason));
+    return closing;
   }
   RETURN_IF_ERROR(context->terminal.Confirm(
       Msg("The warm standbys will then lose the same data. Type the id {} to go on:", {options.id}),
       options.id));
   for (const Incident& incident : found)
     RETURN_IF_ERROR(restore::EndIncident(context->handle, incident, reason));
-  return Answer{answer, closed};
+  return closing;
 }
 
 // The table or the folder as RoutineItem takes it. The log must have had it.
-Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const IncidentOptions& options,
-                                   const IncidentRegistry& registry) {
-  std::string place;
+Result<std::string> NameOfRoutine(const client::LogHandle& handle, const IncidentOptions& options,
+                                  const IncidentRegistry& registry) {
+  std::string name;
   std::vector<std::string> prefixes;
   if (options.table.empty()) {
     const std::string path = options.folder.substr(0, options.folder.find_last_not_of('/') + 1);
@@ -202,14 +215,14 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
           Msg("name a table or a folder"),
           Msg("--table SCHEMA.TABLE, or --folder with a path below the uploads folder"));
     }
-    place = EncodePath(path) + "/";
-    prefixes = {kDocumentPrefix + place};
+    name = EncodePath(path) + "/";
+    prefixes = {kDocumentPrefix + name};
   } else {
     ASSIGN_OR_RETURN(const TableName table, ParseTableName(options.table));
-    place = table.Encoded();
-    if (options.undo && registry.routines().contains(place)) return place;
+    name = table.Encoded();
+    if (options.undo && registry.routines().contains(name)) return name;
     ASSIGN_OR_RETURN(const bool is_member, restore::IsAcceptableMember(handle, options.table));
-    if (is_member) return place;
+    if (is_member) return name;
     ASSIGN_OR_RETURN(prefixes, restore::RowPrefixesOf(handle, table));
   }
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
@@ -221,7 +234,7 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
   for (const std::string& prefix : prefixes) {
     RETURN_IF_ERROR(
         history::LogReader(node, handle.log()).Versions({kNoPackage, prefix, kNewestRecord}, note));
-    if (found) return place;
+    if (found) return name;
   }
   return Status(
       Code::kNotFound,
@@ -229,86 +242,91 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
       Msg("check the name, or announce each clean-up: kembarctl incident expect --for 30m"));
 }
 
-// Counts the files of an accepted folder, for itself and for each folder directly in it. The
-// fullest ones come first.
-Result<common::Json> CountCoveredFiles(const client::LogHandle& handle, const std::string& place) {
-  struct Counts {
-    uint64_t covered = 0, needed = 0;
-  };
-  const std::string prefix = kDocumentPrefix + place;
-  const auto is_in_it = [&prefix](const std::string& item) { return item.starts_with(prefix); };
-  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
-  ASSIGN_OR_RETURN(const history::FileCovers files,
-                   history::FindCover(log.get(), {}, {place}, is_in_it));
-  std::map<std::string, Counts> by_name;
-  for (const auto& [item, cover] : files) {
-    const std::string rest = item.substr(prefix.size());
-    Counts& counts = by_name[place + rest.substr(0, rest.find('/') + 1)];
-    ++(cover == history::FileCover::kNeeded ? counts.needed : counts.covered);
+struct RoutineAcceptance {
+  std::string name;
+  bool accepted = false, is_folder = false;
+  std::optional<std::vector<history::FolderCover>> folders = {};  // nothing: they were not counted
+  std::vector<Incident> open = {};
+
+  common::Json Json() const {
+    common::Json json = {{"name", name}, {"accepted", accepted}};
+    if (!folders) return json;
+    json["folders"] = common::ListOf(*folders, [](const auto& one) -> common::Json {
+      return {{"name", one.name}, {"covered", one.covered}, {"needed", one.needed}};
+    });
+    return json;
   }
-  std::vector<std::pair<std::string, Counts>> folders(by_name.begin(), by_name.end());
-  std::ranges::stable_sort(folders, std::greater(),
-                           [](const auto& one) { return one.second.covered + one.second.needed; });
-  return common::ListOf(folders, [](const auto& one) {
-    return common::Json{
-        {"name", one.first}, {"covered", one.second.covered}, {"needed", one.second.needed}};
-  });
-}
+  std::string Text() const {
+    constexpr size_t kShownMax = 20;
+    if (!accepted) return SayLine("The clean-ups of {name} are told again.", name);
+    std::string text;
+    if (folders) {
+      text += SayTable("FOLDER {name} | MAY BE LOST {covered} | STILL WATCHED {needed}",
+                       FirstShown(*folders, kShownMax),
+                       [](const auto& one) { return Columns(one.name, one.covered, one.needed); });
+      if (folders->size() > kShownMax)
+        text += Say("--output json shows all {} folders.", {folders->size()}) + "\n";
+    }
+    text += is_folder
+                ? SayLine(
+                      "From now on, nobody is told when {name} loses files that no package needs "
+                      "and no row names. That includes new subfolders. --undo takes it back.",
+                      name)
+                : SayLine(
+                      "From now on, nobody is told when {name} loses only its oldest rows, as long "
+                      "as nothing refers to it.",
+                      name);
+    for (const Incident& one : open)
+      text += Say("Incident {} stays open. See: kembarctl incident list", {one.id}) + "\n";
+    return text;
+  }
+};
 
-std::string CoveredFilesText(const common::Json& answer) {
-  constexpr size_t kShownMax = 20;
-  const common::Json& all = answer.at("folders");
-  common::Json shown = common::Json::array();
-  for (size_t i = 0; i < std::min(all.size(), kShownMax); ++i) shown.push_back(all[i]);
-  std::string text = Rows("FOLDER {name} | MAY BE LOST {covered} | STILL WATCHED {needed}")(shown);
-  if (all.size() > kShownMax)
-    text += Say("--output json shows all {} folders.", {all.size()}) + "\n";
-  return text;
-}
-
-Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& options) {
+Result<RoutineAcceptance> RunIncidentAccept(Context* context, const IncidentOptions& options) {
   const std::string& reason = context->selected.reason;
   if (!options.undo && reason.find_first_not_of(" \t") == std::string::npos) {
     return WrongUsage(Msg("a clean-up is accepted only with a reason"),
                       Msg("say why the loss was intended: --reason TEXT"));
   }
   const client::LogHandle& handle = context->handle;
-  ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  ASSIGN_OR_RETURN(const IncidentRegistry registry,
-                   client::ReadIncidentRegistry(node.get(), handle.log(), {}));
-  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options, registry));
+  ASSIGN_OR_RETURN(const IncidentRegistry registry, ReadRegistry(handle));
+  ASSIGN_OR_RETURN(const std::string name, NameOfRoutine(handle, options, registry));
   RETURN_IF_ERROR(
-      handle.Put(kNoPackage, RoutineItem(place), EncodeRoutine(!options.undo, reason)).status());
-  common::Json answer = {{"name", place}, {"accepted", !options.undo}};
-  if (options.undo) return Answer{answer, Line("The clean-ups of {name} are told again.")};
+      handle.Put(kNoPackage, RoutineItem(name), EncodeRoutine(!options.undo, reason)).status());
+  RoutineAcceptance done{
+      .name = name, .accepted = !options.undo, .is_folder = options.table.empty()};
+  if (options.undo) return done;
   std::set<std::string> accepted = registry.routines();
-  accepted.insert(place);
+  accepted.insert(name);
   std::vector<Incident> reported = registry.Expiries();
   std::erase_if(reported, [](const Incident& one) { return one.routine; });
-  RETURN_IF_ERROR(EndExpiriesOf(accepted, reported, *context));
-  std::vector<Layout> lines = {
-      options.table.empty()
-          ? Line("From now on, nobody is told when {name} loses files that no package needs and no "
-                 "row names. That includes new subfolders. --undo takes it back.")
-          : Line("From now on, nobody is told when {name} loses only its oldest rows, as long as "
-                 "nothing refers to it.")};
-  if (options.table.empty()) {
-    // The acceptance holds without the counts, because each loss is judged again.
-    if (const Result<common::Json> folders = CountCoveredFiles(handle, place); folders.ok()) {
-      answer["folders"] = *folders;
-      lines.emplace(lines.begin(), CoveredFilesText);
-    } else {
-      Note(Msg("Its files could not be counted: {}", {folders.status().what()}));
-    }
-  }
-  for (const Incident& open : registry.Open()) {
-    lines.push_back(
-        Fixed(Say("Incident {} stays open. See: kembarctl incident list", {open.id}) + "\n"));
-  }
-  return Answer{answer, Stack(std::move(lines))};
+  RETURN_IF_ERROR(restore::EndExpiries(handle, reported, accepted, reason));
+  done.open = registry.Open();
+  if (!done.is_folder) return done;
+  // The acceptance holds without the counts, because each loss is judged again.
+  const auto log = history::OpenLog(handle);
+  const auto folders = log.ok() ? history::CountCover(log->get(), name) : log.status();
+  if (folders.ok()) done.folders = *folders;
+  if (!folders.ok()) Note(Msg("Its files could not be counted: {}", {folders.status().what()}));
+  return done;
 }
 
-Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& options) {
+struct ExpectedLosses {
+  std::string source;  // empty: all
+  int64_t seconds = 0, until_us = 0;
+
+  common::Json Json() const {
+    return {{"source", common::OrNull(!source.empty(), source)},
+            {"seconds", seconds},
+            {"until", JsonTime(until_us)}};
+  }
+  std::string Text() const {
+    return seconds == 0 ? SayLine("No loss is expected any more.")
+                        : SayLine("Losses until {until:time} raise no incident.", until_us);
+  }
+};
+
+Result<ExpectedLosses> RunIncidentExpect(Context* context, const IncidentOptions& options) {
   constexpr int64_t kLongestS = int64_t{7} * 86'400;
   const std::optional<int64_t> for_s = ParseSeconds(options.duration);
   if (!for_s || *for_s > kLongestS) {
@@ -325,11 +343,7 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
   }
   const std::string payload = EncodeExpectation(*for_s, client::Actor(), context->selected.reason);
   RETURN_IF_ERROR(context->handle.Put("-", ExpectationItem(source), payload).status());
-  const common::Json answer = {{"source", common::OrNull(!source.empty(), source)},
-                               {"seconds", *for_s},
-                               {"until", JsonTime(WallUs() + *for_s * 1'000'000)}};
-  return Answer{answer, *for_s == 0 ? Line("No loss is expected any more.")
-                                    : Line("Losses until {until:time} raise no incident.")};
+  return ExpectedLosses{source, *for_s, WallUs() + *for_s * 1'000'000};
 }
 
 }  // namespace

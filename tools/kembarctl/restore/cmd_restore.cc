@@ -29,7 +29,7 @@
 namespace kembar::ctl {
 namespace {
 
-using common::Json, restore::PlanRequest, restore::RestorePlan, restore::TargetFacts;
+using restore::PlanRequest, restore::RestorePlan, restore::TargetFacts;
 
 constexpr MsgPattern kTrustSchemaHelp(
     "Work as a superuser: functions in the captured schema can then do anything on the server");
@@ -44,20 +44,21 @@ struct TargetOptions {
 
 // ---- restore postgres --------------------------------------------------------------------------
 
-Json TablesJson(const std::map<TableName, uint64_t>& tables) {
-  return common::ListOf(tables, [](const auto& table) -> Json {
-    return {{"name", table.first.Display()}, {"rows", table.second}};
-  });
-}
-
-Json ColumnJson(const std::pair<const std::pair<TableName, std::string>, uint64_t>& left_out) {
+common::Json ColumnJson(
+    const std::pair<const std::pair<TableName, std::string>, uint64_t>& left_out) {
   const auto& [column, rows] = left_out;
   return {{"table", column.first.Display()}, {"column", column.second}, {"rows", rows}};
 }
 
-// Says at the end of the answer how to restore the documents that fit the database.
-void NameDocuments(Context* context, history::LogReader* log, const v1::AsOf& as_of,
-                   const history::TransactionBoundary& boundary, Answer* answer) {
+// How to restore the documents that fit a restored database.
+struct FittingDocuments {
+  uint64_t as_of = 0;  // 0: the newest ones
+  std::string command;
+};
+
+FittingDocuments FindFittingDocuments(Context* context, history::LogReader* log,
+                                      const v1::AsOf& as_of,
+                                      const history::TransactionBoundary& boundary) {
   Result<uint64_t> index = restore::IndexOfDocuments(log, as_of, boundary);
   if (!index.ok()) {  // the database is restored already, so the command must not fail
     Note(Msg("warning: the documents cannot be listed: {}", {index.status().what()}));
@@ -69,12 +70,69 @@ void NameDocuments(Context* context, history::LogReader* log, const v1::AsOf& as
       target.IsLastGoodFiles())
     arguments += " --as-of " + (*index != 0 ? std::to_string(*index) : target.text);
   if (!context->selected.at.empty()) arguments += " --at " + ShellWord(context->selected.at);
-  answer->json["documents_as_of"] = common::OrNull(*index != 0, *index);
-  answer->layout =
-      Stack({answer->layout,
-             NextLine(Msg("restore the files of that recovery point, with a new folder for DIR: {}",
-                          {CommandForLog(*context, arguments)}))});
+  return {*index, CommandForLog(*context, arguments)};
 }
+
+struct DatabaseRestore {
+  RestorePlan plan;
+  restore::RestoredDatabase restored;
+  double seconds = 0;
+  LeftOutReport left_out;
+  ReportedLosses reported = {};
+  FittingDocuments documents = {};
+
+  common::Json Json() const {
+    const restore::DatabaseCopy& copy = *plan.database;
+    const bool other_locale =
+        restore::FindLoss(reported.losses, restore::LossKind::kLocale) != nullptr;
+    common::Json json = WithBoundary(
+        copy.captured.boundary,
+        {{"tables", RowsByTableJson(restored.rows.tables)},
+         {"sequences", restored.sequences},
+         {"large_objects", restored.large_objects},
+         {"left_out_columns", common::ListOf(restored.rows.left_out_columns, ColumnJson)},
+         {"left_out_tables", RowsByTableJson(restored.rows.left_out_tables)},
+         {"incomplete_tables", common::ListOf(copy.captured.incomplete, &TableName::Display)},
+         {"createdb", common::OrNull(other_locale, restore::CreatedbCommand(copy.office))},
+         {"seconds", seconds}});
+    json.update(left_out.Json());
+    json["losses"] = restore::LossesJson(reported.losses);
+    json.update(restore::UnknownsJson(plan));
+    json["documents_as_of"] = common::OrNull(documents.as_of != 0, documents.as_of);
+    return json;
+  }
+  std::string Text() const {
+    const history::TransactionBoundary& at = plan.database->captured.boundary;
+    const std::string summary = SayLine(
+        "restored as of record {as_of}, {boundary_lsn}, {boundary_time:time}: {tables:size} "
+        "tables, {sequences} sequences, {large_objects} large objects, in {seconds} s",
+        at.index, capture::FormatLsn(at.marker.lsn), at.time_us, restored.rows.tables.size(),
+        restored.sequences, restored.large_objects, seconds);
+    return reported.WithReminder(RowsByTableText(restored.rows.tables) + left_out.Text() +
+                                 summary) +
+           NextText(Say("restore the files of that recovery point, with a new folder for DIR: {}",
+                        {documents.command}));
+  }
+  std::string Warnings() const {
+    std::string text;
+    for (const auto& [column, rows] : restored.rows.left_out_columns) {
+      text += SayLine(
+          "warning: table {table} has no column {column} any more: it is left out of {rows} "
+          "{row|rows}",
+          column.first.Display(), column.second, rows);
+    }
+    for (const auto& [table, rows] : restored.rows.left_out_tables) {
+      text +=
+          SayLine("warning: there is no table {name} any more: {rows} {row is|rows are} left out",
+                  table.Display(), rows);
+    }
+    for (const LeftOutReport::Part& part : left_out.not_valid)
+      text += SayLine("warning: rows violate {name}: it is restored as NOT VALID", part.name);
+    return text;
+  }
+  int ExitCode() const { return reported.ExitCode(); }
+  Status Error() const { return left_out.Error(); }
+};
 
 Result<TargetFacts> ProbeDatabase(const std::string& dsn) {
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
@@ -82,8 +140,8 @@ Result<TargetFacts> ProbeDatabase(const std::string& dsn) {
   return TargetFacts{.locale = std::move(locale)};
 }
 
-Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
-                               const RestorePlan& plan, const v1::AsOf& as_of) {
+Result<DatabaseRestore> RestoreDatabase(Context* context, const TargetOptions& options,
+                                        RestorePlan plan, const v1::AsOf& as_of) {
   const restore::DatabaseCopy& copy = *plan.database;
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
@@ -100,38 +158,16 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                             ShowProgress(Msg("restore")))
                        .Prepend(Msg("restore")));
   target.values = restored.values;
-  const bool other_locale = restore::FindLoss(restore::LossesOnTarget(plan, target),
-                                              restore::LossKind::kLocale) != nullptr;
-  const Json counts = {
-      {"tables", TablesJson(restored.rows.tables)},
-      {"sequences", restored.sequences},
-      {"large_objects", restored.large_objects},
-      {"left_out_columns", common::ListOf(restored.rows.left_out_columns, ColumnJson)},
-      {"left_out_tables", TablesJson(restored.rows.left_out_tables)},
-      {"incomplete_tables", common::ListOf(copy.captured.incomplete, &TableName::Display)},
-      {"createdb", common::OrNull(other_locale, restore::CreatedbCommand(copy.office))},
-      {"seconds", SecondsSince(start_ns)}};
-  const Layout layout =
-      Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
-             Line("restored as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
-                  ": {tables:size} tables, {sequences} sequences, "
-                  "{large_objects} large objects, in {seconds} s")});
-  Answer answer = left_out.AddTo({WithBoundary(copy.captured.boundary, counts), layout});
-  const Layout warnings = Stack(
-      {Each("left_out_columns", Line("warning: table {table} has no column {column} any more: it "
-                                     "is left out of {rows} {row|rows}")),
-       Each("left_out_tables",
-            Line("warning: there is no table {name} any more: {rows} {row is|rows are} left out")),
-       Each("not_valid", Line("warning: rows violate {name}: it is restored as NOT VALID"))});
-  NoteText(warnings(answer.json));
-  answer = WithPlan(plan, target, std::move(answer));
-  answer.json.update(restore::UnknownsJson(plan));
-  NameDocuments(context, log.get(), as_of, copy.captured.boundary, &answer);
-  return answer;
+  DatabaseRestore done{std::move(plan), restored, SecondsSince(start_ns), left_out.Finish()};
+  NoteText(done.Warnings());
+  done.reported = ReportLosses(done.plan, target);
+  done.documents =
+      FindFittingDocuments(context, log.get(), as_of, done.plan.database->captured.boundary);
+  return done;
 }
 
-Json NotesJson(const std::vector<restore::RowNote>& notes) {
-  return common::ListOf(notes, [](const restore::RowNote& note) -> Json {
+common::Json NotesJson(const std::vector<restore::RowNote>& notes) {
+  return common::ListOf(notes, [](const restore::RowNote& note) -> common::Json {
     return {{"package", note.package},
             {"table", note.table.Display()},
             {"key", note.key},
@@ -139,30 +175,109 @@ Json NotesJson(const std::vector<restore::RowNote>& notes) {
   });
 }
 
-Json RepairedJson(const restore::RepairReport& report, double seconds) {
-  const Json tables = common::ListOf(report.tables, [](const auto& repaired) -> Json {
-    const auto& [name, table] = repaired;
-    return {{"name", name.Display()},
-            {"inserted", table.inserted},
-            {"updated", table.updated},
-            {"deleted", table.deleted},
-            {"unchanged", table.unchanged}};
-  });
-  return WithBoundary(report.boundary, {{"tables", tables},
-                                        {"refused", NotesJson(report.refused)},
-                                        {"deleted_in_log", NotesJson(report.deleted_in_log)},
-                                        {"sequences_raised", report.sequences.size()},
-                                        {"seconds", seconds}});
+std::string RowNotesText(const std::vector<restore::RowNote>& notes, size_t shown) {
+  const auto columns = [](const restore::RowNote& note) {
+    return Columns(note.package, note.table.Display(), note.key, note.columns);
+  };
+  return SayTable("PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}",
+                  FirstShown(notes, shown), columns) +
+         NotShownLine(notes.size(), shown);
 }
 
-Layout ShowNotes(const std::string& path, size_t shown, Layout title) {
-  const Layout notes =
-      Rows(path, "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}");
-  return If(path, Stack({std::move(title), FirstRows(path, shown, notes)}));
-}
+// If the report has refused rows, nothing was written.
+struct DatabaseRepair {
+  restore::RepairReport report;
+  bool dry_run = false;
+  double seconds = 0;
+  uint64_t newest = 0;  // the log's last boundary before the repair
+  std::optional<changes::LaterWork> later_work;
+  std::string next;
+  ReportedLosses reported = {};
 
-Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, RestorePlan* plan,
-                              restore::RepairOptions options) {
+  common::Json Json() const {
+    const auto table = [](const auto& one) -> common::Json {
+      return {{"name", one.first.Display()},
+              {"inserted", one.second.inserted},
+              {"updated", one.second.updated},
+              {"deleted", one.second.deleted},
+              {"unchanged", one.second.unchanged}};
+    };
+    common::Json json =
+        WithBoundary(report.boundary, {{"tables", common::ListOf(report.tables, table)},
+                                       {"refused", NotesJson(report.refused)},
+                                       {"deleted_in_log", NotesJson(report.deleted_in_log)},
+                                       {"sequences_raised", report.sequences.size()},
+                                       {"seconds", seconds}});
+    json.update(RepairNotesJson(report));
+    json["dry_run"] = dry_run;
+    json["later_work"] = later_work ? LaterWorkJson(*later_work) : common::Json();
+    json["losses"] = restore::LossesJson(reported.losses);
+    return json;
+  }
+  std::string Text() const {
+    const bool refused = !report.refused.empty();
+    const std::string later =
+        later_work ? LaterWorkText(*later_work, refused, dry_run, newest) : "";
+    return reported.WithReminder(refused ? RefusalText() + later
+                                         : WrittenText() + later + Summary() + next);
+  }
+  std::string RefusalText() const {
+    constexpr size_t kRefusedShown = 3;  // the whole refusal must fit on one screen
+    std::string text = SayLine("These rows are newer than that recovery point, or not ours:") +
+                       RowNotesText(report.refused, kRefusedShown);
+    if (!report.deleted_in_log.empty()) {
+      text += SayLine(
+          "The database also has {deleted_in_log:size} {row|rows} that the log had deleted by "
+          "then.",
+          report.deleted_in_log.size());
+    }
+    return text + TakenRowsText(report, kRefusedShown);
+  }
+  std::string WrittenText() const {
+    std::string text;
+    if (!report.deleted_in_log.empty()) {
+      text += SayLine("Deleted in the log, but still in the database (they stay):") +
+              RowNotesText(report.deleted_in_log, SIZE_MAX);
+    }
+    const auto counts = [](const auto& one) {
+      const auto& [name, table] = one;
+      return Columns(name.Display(), table.inserted, table.updated, table.deleted, table.unchanged);
+    };
+    text += SayTable(
+        "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED {deleted} | UNCHANGED "
+        "{unchanged}",
+        report.tables, counts);
+    return text + RepairNotesText(report);
+  }
+  std::string Summary() const {
+    if (report.Written() == 0) {
+      return SayLine(
+          "Nothing was restored: the database lacks no row that the log has at that recovery "
+          "point.");
+    }
+    if (dry_run) return DryRunLine();
+    const history::TransactionBoundary& at = report.boundary;
+    return SayLine(
+        "repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}, in {seconds} s",
+        at.index, capture::FormatLsn(at.marker.lsn), at.time_us, seconds);
+  }
+  int ExitCode() const { return reported.ExitCode(); }
+  Status Error() const {
+    if (report.refused.empty()) return {};
+    const restore::RowNote& first = report.refused.front();
+    return {
+        Code::kDiverged,
+        Msg("restore: {} {row is|rows are} newer in the database or not ours, such as {} {} ({}); "
+            "nothing was written to the database",
+            {report.refused.size(), first.table.Display(), first.key, first.package}),
+        Msg("change list and change undo keep later work; --overwrite takes the log's state for "
+            "all "
+            "of these rows")};
+  }
+};
+
+Result<DatabaseRepair> RepairDatabase(Context* context, const PlanRequest& request,
+                                      RestorePlan* plan, restore::RepairOptions options) {
   options.on_wait = [](const Msg& text) { Note(text); };
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
@@ -175,47 +290,15 @@ Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, Rest
       const restore::RepairReport report,
       restore::Repair(log.get(), plan->database->captured, options).Prepend(Msg("restore")));
   restore::CountOnlyReplaced(log.get(), request, {report.replaced}, plan);
-  Json json = WithRepairNotes(report, RepairedJson(report, SecondsSince(start_ns)));
-  json["dry_run"] = options.dry_run;
-  json["later_work"] = LaterWorkJson(log.get(), report, newest.index);
-  const Layout later = ShowLaterWork(!report.refused.empty(), options.dry_run, newest.index);
-  const Layout deleted =
-      ShowNotes("deleted_in_log", SIZE_MAX,
-                Line("Deleted in the log, but still in the database (they stay):"));
-  if (report.refused.empty()) {
-    const Layout tables = Rows("tables",
-                               "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED "
-                               "{deleted} | UNCHANGED {unchanged}");
-    if (report.Written() == 0) NoteDeletions(*context, options.packages);
-    const Layout done =
-        report.Written() == 0 ? Line(
-                                    "Nothing was restored: the database lacks no row that the log "
-                                    "has at that recovery point.")
-        : options.dry_run
-            ? DryRunLine()
-            : Line(
-                  "repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
-                  ", in {seconds} s");
-    const Layout next = options.dry_run ? Stack({}) : NextIsStatus(*context);
-    return Answer{std::move(json),
-                  Stack({deleted, tables, RepairNotes(report), later, done, next})};
-  }
-  const restore::RowNote& first = report.refused.front();
-  const Status trouble(
-      Code::kDiverged,
-      Msg("restore: {} {row is|rows are} newer in the database or not ours, such as {} {} ({}); "
-          "nothing was written to the database",
-          {report.refused.size(), first.table.Display(), first.key, first.package}),
-      Msg("change list and change undo keep later work; --overwrite takes the log's state for all "
-          "of these rows"));
-  constexpr size_t kRefusedShown = 3;  // the whole refusal must fit on one screen
-  const Layout refused =
-      ShowNotes("refused", kRefusedShown,
-                Line("These rows are newer than that recovery point, or not ours:"));
-  const Layout kept = If("deleted_in_log", Line("The database also has {deleted_in_log:size} "
-                                                "{row|rows} that the log had deleted by then."));
-  return Answer{std::move(json), Stack({refused, kept, TakenNotes(kRefusedShown), later}),
-                kExitFailed, trouble};
+  DatabaseRepair done{.report = report,
+                      .dry_run = options.dry_run,
+                      .seconds = SecondsSince(start_ns),
+                      .newest = newest.index,
+                      .later_work = LaterWorkOrWarn(log.get(), report, newest.index),
+                      .next = options.dry_run ? "" : NextStatusText(*context)};
+  if (report.refused.empty() && report.Written() == 0) NoteDeletions(*context, options.packages);
+  done.reported = ReportLosses(*plan, {});
+  return done;
 }
 
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
@@ -238,16 +321,60 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
                    RequestOfRestore(context, {.files = false, .tables = tables}));
   ASSIGN_OR_RETURN(RestorePlan plan,
                    restore::MakePlan(context->handle, request).Prepend(Msg("restore")));
-  if (whole) return RestoreDatabase(context, options, plan, request.as_of);
-  ASSIGN_OR_RETURN(Answer answer, RepairDatabase(context, request, &plan,
-                                                 {options.dsn, request.scope.packages, tables,
-                                                  options.overwrite, given, options.dry_run}));
-  return WithPlan(plan, {}, std::move(answer));
+  if (whole) return AnswerOf(RestoreDatabase(context, options, std::move(plan), request.as_of));
+  return AnswerOf(RepairDatabase(
+      context, request, &plan,
+      {options.dsn, request.scope.packages, tables, options.overwrite, given, options.dry_run}));
 }
 
 // ---- sink promote ------------------------------------------------------------------------------
 
-Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
+// It has a directory, a database, or both.
+struct WarmPromotion {
+  std::string dir;
+  std::optional<files::StandbyClaimState> directory = {};
+  std::optional<restore::PromotedStandby> database = {};
+  RestorePlan plan = {};
+  LeftOutReport left_out = {};
+  ReportedLosses reported = {};
+
+  common::Json Json() const {
+    common::Json json;
+    if (database) {
+      json = WithBoundary(database->boundary, {{"sequences", database->sequences}});
+      json.update(restore::UnknownsJson(plan));
+      json.update(left_out.Json());
+      json["losses"] = restore::LossesJson(reported.losses);
+    }
+    if (directory)
+      json["directory"] = {
+          {"dir", dir}, {"index", directory->index}, {"incomplete", directory->waiting}};
+    return json;
+  }
+  std::string Text() const {
+    std::string text;
+    if (directory) {
+      text += SayLine(
+          "{directory.dir} has the documents up to record {directory.index:plain}, and no agent "
+          "writes "
+          "to it any more.\nNow give it to the application's user: chown -R USER {directory.dir}",
+          dir, directory->index);
+    }
+    if (!database) return text;
+    const history::TransactionBoundary& at = database->boundary;
+    const std::string next = SayLine(
+        "the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}, and no agent "
+        "writes to it any more.\nNow give its roles passwords, point the application at it, and "
+        "capture it: kembar-agent with [postgres]\nand --accept-new-database, under the name of "
+        "{source}",
+        at.index, capture::FormatLsn(at.marker.lsn), at.time_us, at.source);
+    return text + reported.WithReminder(left_out.Text() + next);
+  }
+  int ExitCode() const { return reported.ExitCode(); }
+  Status Error() const { return left_out.Error(); }
+};
+
+Status PromoteDatabase(Context* context, const TargetOptions& options, WarmPromotion* done) {
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   LeftOut left_out(options.left_out, options.trust_schema, options.strict);
@@ -261,27 +388,21 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const TargetFacts target, ProbeDatabase(options.dsn).Prepend(Msg("promote")));
   ASSIGN_OR_RETURN(const restore::PromotedStandby promoted,
                    restore::PromoteStandby(log.get(), rules).Prepend(Msg("promote")));
-  const Layout next = Line(
-      "the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}, and no agent "
-      "writes to it any more.\nNow give its roles passwords, point the application at it, and "
-      "capture it: kembar-agent with [postgres]\nand --accept-new-database, under the name of "
-      "{source}");
-  Json json = WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}});
   ASSIGN_OR_RETURN(const PlanRequest request,
                    restore::RequestAtSite(context->handle,
                                           {history::AtIndex(promoted.boundary.index),
                                            {.files = false, .source = promoted.boundary.source}}));
-  ASSIGN_OR_RETURN(const RestorePlan plan, restore::MakePlan(context->handle, request));
-  json.update(restore::UnknownsJson(plan));
-  return WithPlan(plan, target, left_out.AddTo({std::move(json), Stack({ShowLeftOut(), next})}));
+  ASSIGN_OR_RETURN(done->plan, restore::MakePlan(context->handle, request));
+  done->database = promoted;
+  done->left_out = left_out.Finish();
+  done->reported = ReportLosses(done->plan, target);
+  return {};
 }
 
-Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {
+Result<files::StandbyClaimState> PromoteDirectory(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.BestNode());
-  ASSIGN_OR_RETURN(const files::StandbyClaimState state,
-                   files::TakeOver(options.dir, node->Log(context->handle.log())->commit_index(),
-                                   context->handle.timeout(), options.accept_behind));
-  return Json{{"dir", options.dir}, {"index", state.index}, {"incomplete", state.waiting}};
+  return files::TakeOver(options.dir, node->Log(context->handle.log())->commit_index(),
+                         context->handle.timeout(), options.accept_behind);
 }
 
 // Both are inspected before one is promoted.
@@ -294,41 +415,24 @@ Status CheckWarmStandbys(Context* context, const TargetOptions& options) {
   return common::CheckDatabaseToRepair(log.get(), options.dsn);
 }
 
-Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
+Result<WarmPromotion> RunPromote(Context* context, const TargetOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
     return WrongUsage(Msg("nothing to promote"),
                       Msg("name the warm standby with --dsn, --dir or both"));
   }
   RETURN_IF_ERROR(restore::CheckPromotion(context->handle, context->restore_target));
   RETURN_IF_ERROR(CheckWarmStandbys(context, options).Prepend(Msg("promote")));
-  Json directory;
+  WarmPromotion done{options.dir};
   if (!options.dir.empty()) {
-    ASSIGN_OR_RETURN(directory, PromoteDirectory(context, options).Prepend(Msg("promote")));
+    ASSIGN_OR_RETURN(done.directory, PromoteDirectory(context, options).Prepend(Msg("promote")));
   }
-  const Layout show_directory = Line(
-      "{directory.dir} has the documents up to record {directory.index:plain}, and no agent writes "
-      "to it any more.\nNow give it to the application's user: chown -R USER {directory.dir}");
-  if (options.dsn.empty()) return Answer{{{"directory", std::move(directory)}}, show_directory};
-  Result<Answer> answer = PromoteDatabase(context, options);
-  if (directory.is_null()) return answer;
-  if (!answer.ok()) {
-    return answer.status().Prepend(Msg("{} was promoted, but the database was not", {options.dir}));
-  }
-  answer->json["directory"] = std::move(directory);
-  answer->layout = Stack({show_directory, answer->layout});
-  return answer;
+  const Status promoted = options.dsn.empty() ? Status() : PromoteDatabase(context, options, &done);
+  if (promoted.ok()) return done;
+  if (!done.directory) return promoted;
+  return promoted.Prepend(Msg("{} was promoted, but the database was not", {options.dir}));
 }
 
 }  // namespace
-
-Json WithBoundary(const history::TransactionBoundary& boundary, const Json& more) {
-  Json json = {{"source", boundary.source},
-               {"as_of", boundary.index},
-               {"boundary_lsn", capture::FormatLsn(boundary.marker.lsn)},
-               {"boundary_time", JsonTime(boundary.time_us)}};
-  json.update(more);
-  return json;
-}
 
 void AddRestoreCommands(CommandLine* line) {
   const auto o = std::make_shared<TargetOptions>();

@@ -17,13 +17,15 @@
 #include "tools/kembarctl/restore/own_uploads.h"
 #include "tools/kembarctl/restore/restore_planning.h"
 #include "tools/restore/files/restore.h"
+#include "tools/restore/plan/result_losses.h"
+#include "tools/restore/plan/target_probes.h"
 #include "tools/restore/repair/replaced_work.h"
 #include "tools/restore/repair/wanted_package.h"
 
 namespace kembar::ctl {
 namespace {
 
-using common::Json, restore::Loss, restore::LossKind, restore::PlanRequest, restore::RestorePlan;
+using restore::PlanRequest, restore::RestorePlan;
 
 struct RestoreDocumentsOptions {
   std::string dir, owner;
@@ -31,39 +33,80 @@ struct RestoreDocumentsOptions {
   bool overwrite = false;
 };
 
-Json TroublesJson(const std::vector<files::DocumentTrouble>& troubles) {
-  return common::ListOf(troubles, [](const files::DocumentTrouble& trouble) -> Json {
-    return {{"package", trouble.package},
-            {"path", common::JsonPath(trouble.path)},
-            {"why", trouble.why}};
-  });
-}
+struct DocumentsRestore {
+  RestorePlan plan;
+  restore::RestoreReport report;
+  std::vector<files::DocumentTrouble> inexact;
+  std::optional<files::Owner> owner;  // of most files; nothing: the user who restores
+  double seconds = 0;
+  std::string next;
+  ReportedLosses reported = {};
 
-Layout ShowDocuments() {
-  return Stack({Rows("missing", "PACKAGE {package} | MISSING {path} | WHY {why}"),
-                Rows("refused", "PACKAGE {package} | NOT OVERWRITTEN {path} | WHY {why}"),
-                Rows("dangling", "PACKAGE {package} | ROWS REFER TO IT {path} | WHY {why}"),
-                Rows("differing", "PACKAGE {package} | DIFFERS FROM ITS ROW {path} | WHY {why}"),
-                Rows("released", "PACKAGE {package} | RELEASED {path} | ORDER {order}"),
-                Line("{files} {file|files} restored, {bytes:bytes}; {skipped} {was|were} there "
-                     "already, {missing:size} missing, {refused:size} not overwritten"),
-                If("released", Line("The sites have erased the contents of {released:size} "
-                                    "{file|files} on purpose. See kembarctl release list.")),
-                If("referenced", Line("{referenced} of these only because rows refer to them: "
-                                      "recorded later, or deleted before"))});
-}
+  common::Json Json() const {
+    const restore::DocumentSnapshot& found = plan.files.found;
+    const bool knows_newer =
+        plan.files.newer > 0 ||
+        restore::FindLoss(plan.losses, restore::LossKind::kNotKnown) == nullptr;
+    return {{"files", report.files},
+            {"bytes", report.bytes},
+            {"skipped", report.skipped},
+            {"missing", restore::FileProblemsJson(report.missing)},
+            {"refused", restore::FileProblemsJson(report.refused)},
+            {"released", restore::ErasedDocumentsJson(found.erased)},
+            {"referenced", found.referenced.documents.size()},
+            {"dangling", restore::FileProblemsJson(found.referenced.dangling)},
+            {"differing", restore::FileProblemsJson(found.referenced.differing)},
+            {"newer", common::OrNull(knows_newer, plan.files.newer)},
+            {"inexact", restore::FileProblemsJson(inexact)},
+            {"owner", owner ? common::Json(owner->Text()) : common::Json()},
+            {"seconds", seconds},
+            {"losses", restore::LossesJson(reported.losses)}};
+  }
+  std::string Text() const {
+    const restore::DocumentSnapshot& found = plan.files.found;
+    const auto why = [](const files::DocumentTrouble& one) {
+      return Columns(one.package, common::JsonPath(one.path), one.why);
+    };
+    const auto order = [](const restore::ErasedDocument& one) {
+      return Columns(one.placed.package, common::JsonPath(one.placed.document.path), one.order);
+    };
+    std::string text =
+        SayTable("PACKAGE {package} | MISSING {path} | WHY {why}", report.missing, why) +
+        SayTable("PACKAGE {package} | NOT OVERWRITTEN {path} | WHY {why}", report.refused, why) +
+        SayTable("PACKAGE {package} | ROWS REFER TO IT {path} | WHY {why}",
+                 found.referenced.dangling, why) +
+        SayTable("PACKAGE {package} | DIFFERS FROM ITS ROW {path} | WHY {why}",
+                 found.referenced.differing, why) +
+        SayTable("PACKAGE {package} | RELEASED {path} | ORDER {order}", found.erased, order) +
+        SayLine(
+            "{files} {file|files} restored, {bytes:bytes}; {skipped} {was|were} there already, "
+            "{missing:size} missing, {refused:size} not overwritten",
+            report.files, report.bytes, report.skipped, report.missing.size(),
+            report.refused.size()) +
+        ErasedFilesLine(found);
+    if (const size_t referenced = found.referenced.documents.size(); referenced > 0) {
+      text += SayLine(
+          "{referenced} of these only because rows refer to them: recorded later, or deleted "
+          "before",
+          referenced);
+    }
+    return reported.WithReminder(text + next);
+  }
+  int ExitCode() const { return reported.ExitCode(report.IsComplete()); }
+};
 
-Layout NextIsLaterFiles(const Context& context, const std::string& dir) {
-  return NextLine(Msg(
+std::string NextIsLaterFiles(const Context& context, const std::string& dir) {
+  return NextText(Say(
       "if the later files are good, bring them back too: {}",
       {CommandForLog(context, "restore documents --to " + ShellWord(dir) + " --as-of newest")}));
 }
 
-Layout AfterDocuments(const Context& context, const restore::RestoreReport& report, bool is_own) {
+std::string AfterDocuments(const Context& context, const restore::RestoreReport& report,
+                           bool is_own) {
   if (!report.refused.empty())
-    return NextLine(Msg(
+    return NextText(Say(
         "look at the files that were not overwritten. --overwrite replaces files that differ."));
-  return is_own || !report.missing.empty() ? NextIsStatus(context) : Stack({});
+  return is_own || !report.missing.empty() ? NextStatusText(context) : "";
 }
 
 // Returns who gets the files; nullopt: the user who restores. The application could not use files
@@ -97,9 +140,9 @@ std::optional<files::OwnershipPlan> ChooseArrangement(const RestoreDocumentsOpti
   if (geteuid() != 0 || !options.owner.empty()) return arrangement;
   arrangement.accounts = files::LocalAccounts(arrangement.places);
   std::set<std::string> unknown;
-  for (const auto& [path, place] : arrangement.places) {
-    const std::string user = place.owner.substr(0, place.owner.find(':'));
-    if (user != "root" && !arrangement.accounts.contains(place.owner)) unknown.insert(user);
+  for (const auto& [path, metadata] : arrangement.places) {
+    const std::string user = metadata.owner.substr(0, metadata.owner.find(':'));
+    if (user != "root" && !arrangement.accounts.contains(metadata.owner)) unknown.insert(user);
   }
   if (!unknown.empty()) {
     Note(Msg("Warning: this server lacks these owners of files: {}. Add them, or use --owner.",
@@ -124,7 +167,7 @@ std::optional<files::Owner> UsualOwner(const files::OwnershipPlan& arrangement,
 }
 
 // Warns of the documents that cannot be exactly as they were. Returns them.
-Json WarnOfInexact(const std::vector<files::PlacedDocument>& all) {
+std::vector<files::DocumentTrouble> WarnOfInexact(const std::vector<files::PlacedDocument>& all) {
   constexpr size_t kWarnings = 10;
   std::vector<files::DocumentTrouble> inexact;
   for (const files::PlacedDocument& placed : all) {
@@ -137,7 +180,7 @@ Json WarnOfInexact(const std::vector<files::PlacedDocument>& all) {
       Note(Msg("warning: {}: {}", {common::JsonPath(document.path), why}));
   }
   if (inexact.size() > kWarnings) Note(Msg("warning: --output json lists more such files"));
-  return TroublesJson(inexact);
+  return inexact;
 }
 
 Result<PlanRequest> RequestOfDocuments(Context* context, const RestoreDocumentsOptions& options) {
@@ -150,14 +193,7 @@ Result<PlanRequest> RequestOfDocuments(Context* context, const RestoreDocumentsO
   return request;
 }
 
-// How many documents are too new for --as-of; null: that is not known.
-Json NewerJson(const RestorePlan& plan) {
-  const uint64_t newer = plan.files.newer;
-  return common::OrNull(newer > 0 || restore::FindLoss(plan.losses, LossKind::kNotKnown) == nullptr,
-                        newer);
-}
-
-// The records of the documents that --overwrite may write in the place of a file.
+// The records of the documents that --overwrite may write over a file.
 Result<std::set<uint64_t>> FindOccupied(const RestoreDocumentsOptions& options,
                                         const restore::DocumentSnapshot& found) {
   std::set<uint64_t> occupied;
@@ -177,7 +213,8 @@ void NoteOwnerOfRestored(const std::optional<files::Owner>& owner,
     Note(Msg("The files belong to root. For the application, add --owner USER, or use chown -R."));
 }
 
-Result<Answer> RunRestoreDocuments(Context* context, const RestoreDocumentsOptions& options) {
+Result<DocumentsRestore> RunRestoreDocuments(Context* context,
+                                             const RestoreDocumentsOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(std::optional<files::Owner> owner, ChooseOwner(options));
   restore::RestoreRules rules{.overwrite = options.overwrite,
@@ -215,37 +252,23 @@ Result<Answer> RunRestoreDocuments(Context* context, const RestoreDocumentsOptio
     std::erase_if(report->written, [&](const auto* one) { return !occupied.contains(one->index); });
     restore::CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
   }
-  AcceptFilesInPlace(options.dir, &plan);
-  // The rest of an initial sync is no loss for single files.
-  if (restore::NamesSingleFiles(options.paths, options.dir, found))
-    std::erase_if(plan.losses, [](const Loss& one) { return one.kind == LossKind::kInitialSync; });
-  const bool is_back = is_own && rules.whole && report->missing.empty() && report->refused.empty();
+  restore::SettleFileLosses(restore::FindFittingFiles(plan.files, options.dir),
+                            restore::NamesSingleFiles(options.paths, options.dir, found), &plan);
+  const bool is_back = is_own && rules.whole && report->IsComplete();
   if (is_back) MarkUploadsAgain(context->handle, options.dir);
   if (is_back && context->restore_target.IsLastGood())
     RETURN_IF_ERROR(RestoreNewestCanary(&log, &fetcher, options.dir, rules));
   const bool lacks_later =
       is_back && occupied.empty() && report->skipped == 0 && plan.files.newer > 0;
-  const Layout next = lacks_later ? NextIsLaterFiles(*context, options.dir)
-                                  : AfterDocuments(*context, *report, is_own);
-  const Json inexact = WarnOfInexact(found.documents);
+  const std::string next = lacks_later ? NextIsLaterFiles(*context, options.dir)
+                                       : AfterDocuments(*context, *report, is_own);
+  const std::vector<files::DocumentTrouble> inexact = WarnOfInexact(found.documents);
   if (report->files == 0 && found.erased.empty()) NoteDeletions(*context, packages);
   NoteOwnerOfRestored(owner, *report);
-  Answer answer{{{"files", report->files},
-                 {"bytes", report->bytes},
-                 {"skipped", report->skipped},
-                 {"missing", TroublesJson(report->missing)},
-                 {"refused", TroublesJson(report->refused)},
-                 {"released", restore::ErasedDocumentsJson(found.erased)},
-                 {"referenced", found.referenced.documents.size()},
-                 {"dangling", TroublesJson(found.referenced.dangling)},
-                 {"differing", TroublesJson(found.referenced.differing)},
-                 {"newer", NewerJson(plan)},
-                 {"inexact", inexact},
-                 {"owner", owner ? Json(owner->Text()) : Json()},
-                 {"seconds", SecondsSince(start_ns)}},
-                Stack({ShowDocuments(), next}),
-                report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};
-  return WithPlan(plan, FolderTarget(*context, options.dir, rules), std::move(answer));
+  DocumentsRestore done{std::move(plan), *std::move(report),     inexact,
+                        owner,           SecondsSince(start_ns), next};
+  done.reported = ReportLosses(done.plan, FolderTarget(*context, options.dir, rules));
+  return done;
 }
 
 }  // namespace

@@ -2,13 +2,11 @@
 // cmd_restore_package.cc — `restore package`: brings the rows and files of one package back into
 // the running application (page 10 of the guide).
 //
-// It first compares, and changes nothing if something newer is in the way. Then it fetches the
-// files under temporary names, while no table is locked. The files get their names inside the
+// It first compares, and changes nothing if something newer would be overwritten. Then it fetches
+// the files under temporary names, while no table is locked. The files get their names inside the
 // transaction that writes the rows, and lose them again if that fails.
-#include <unistd.h>
 
 #include <algorithm>
-#include <map>
 #include <set>
 
 #include "replicator/base/escape.h"
@@ -21,11 +19,8 @@
 #include "tools/common/target/foreign_files.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
-#include "tools/kembarctl/packages/deletions.h"
-#include "tools/kembarctl/packages/removed_documents.h"
-#include "tools/kembarctl/packages/replaced_files.h"
 #include "tools/kembarctl/restore/repair_notes.h"
-#include "tools/kembarctl/restore/restore_planning.h"
+#include "tools/kembarctl/restore/restored_package.h"
 #include "tools/restore/files/staged_files.h"
 #include "tools/restore/plan/package_names.h"
 #include "tools/restore/repair/repair_plan.h"
@@ -41,14 +36,6 @@ struct PackageRestoreOptions : common::Application {
   bool dry_run = false, overwrite = false, keep_newer = false;
 };
 
-struct PackageFiles {
-  std::vector<files::PlacedDocument> write;
-  std::vector<const files::PlacedDocument*> replacing;  // those that take another file's place
-  common::Json listed = common::Json::array();          // those of `write`
-  common::Json newer = common::Json::array(), taken = common::Json::array();
-  uint64_t bytes = 0, there = 0;
-};
-
 std::set<std::string> PathsOf(const restore::WantedPackage& package) {
   std::set<std::string> paths;
   const restore::DocumentSnapshot& found = package.plan.files.found;
@@ -58,61 +45,43 @@ std::set<std::string> PathsOf(const restore::WantedPackage& package) {
   return paths;
 }
 
-// The newest come first.
-common::Json RekeyedRowsJson(const restore::WantedPackage& wanted) {
-  std::multimap<uint64_t, common::Json, std::greater<>> rows;
-  for (const auto& [item, next] : wanted.rekeyed) {
-    rows.emplace(next.as_of, common::Json{{"table", ParseItem(item).table.Display()},
-                                          {"key", ParseItem(item).key},
-                                          {"new_key", ParseItem(next.item).key},
-                                          {"as_of", next.as_of}});
-  }
-  return common::ListOf(rows, [](const auto& one) -> common::Json { return one.second; });
-}
-
-Layout RekeyedRowsLayout() {
-  constexpr size_t kRowsShown = 5;
-  return If(
-      "rekeyed_rows",
-      Stack({Line("SPSE has replaced these rows by equal ones with new keys. They are not "
-                  "restored, and "
-                  "neither are deleted rows that referred to them. To have both rows, repeat the "
-                  "command "
-                  "with "
-                  "--keep-newer --as-of RECORD --also TABLE."),
-             FirstRows(
-                 "rekeyed_rows", kRowsShown,
-                 Rows("rekeyed_rows",
-                      "TABLE {table} | KEY {key} | NEW KEY {new_key} | RECORD {as_of:plain}"))}));
-}
-
 class PackageRestorer {
  public:
   PackageRestorer(Context* context, PackageRestoreOptions options, restore::PlanRequest request)
       : context_(context), options_(std::move(options)), request_(std::move(request)) {}
 
-  Result<Answer> Run() {
+  Result<RestoredPackage> Run() && {
     ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options_.given));
     RETURN_IF_ERROR(Open());
-    RETURN_IF_ERROR(CompareFiles());
-    shared_ = FindSharedUndos(*context_, package_,
-                              wanted_.left.ok() ? wanted_.left->deletions : std::set<uint64_t>());
     wanted_.rules.overwrite = options_.overwrite;
+    if (tree_) {
+      ASSIGN_OR_RETURN(done_.files, restore::ComparePackageFiles(*tree_, ownership_,
+                                                                 options_.dry_run, &wanted_));
+    }
+    done_.shared = FindSharedUndos(
+        *context_, package_, wanted_.left.ok() ? wanted_.left->deletions : std::set<uint64_t>());
     wanted_.rules.keep_refused = options_.keep_newer;
     wanted_.rules.given = given;
     wanted_.rules.on_wait = [](const Msg& text) { Note(text); };
     wanted_.rules.leaves_dropped_tables = true;
     wanted_.rules.dry_run = true;
     RETURN_IF_ERROR(RunRepair());
-    const bool has_work = rows_.Written() > 0 || !files_.write.empty();
-    if (has_work && !Refused() && !options_.dry_run) RETURN_IF_ERROR(Write());
-    if (options_.dry_run && !Refused() && rows_.Written() > 0) RETURN_IF_ERROR(TryWrite());
-    Answer answer = MakeAnswer();
-    answer.json = WithRepairNotes(rows_, std::move(answer.json));
-    const restore::ReplacedByRepair replaced{rows_.replaced, files_.replacing};
-    restore::CountOnlyReplaced(log_.get(), request_,
-                               Refused() ? restore::ReplacedByRepair() : replaced, &wanted_.plan);
-    return WithPlan(wanted_.plan, {}, std::move(answer));
+    if (done_.HasWork() && !done_.Refused() && !options_.dry_run) RETURN_IF_ERROR(Write());
+    if (options_.dry_run && !done_.Refused() && done_.rows.Written() > 0)
+      RETURN_IF_ERROR(TryWrite());
+    restore::ReplacedByRepair replaced;
+    if (!done_.Refused()) {
+      done_.has_deletions = !done_.HasWork() && NoteDeletions(*context_, {package_});
+      NoteLeft();
+      replaced.rows = done_.rows.replaced;
+      for (const auto& file : done_.files.write) {
+        if (file.replaces) replaced.files.push_back(file.placed);
+      }
+    }
+    done_.seconds = SecondsSince(start_ns_);
+    restore::CountOnlyReplaced(log_.get(), request_, replaced, &wanted_.plan);
+    done_.reported = ReportLosses(wanted_.plan, {});
+    return std::move(done_);
   }
 
  private:
@@ -164,11 +133,12 @@ class PackageRestorer {
 
   // Finds the former documents that this restore does not bring back.
   void FindRemoved() {
-    removed_ = FindFormerFiles(*context_, package_, request_.as_of, options_.dir).removed;
-    if (!removed_) return;
+    done_.removed = FindFormerFiles(*context_, package_, request_.as_of, options_.dir).removed;
+    if (!done_.removed) return;
     std::set<std::string> wanted;
     for (const std::string& path : PathsOf(wanted_)) wanted.insert(common::JsonPath(path));
-    std::erase_if(*removed_, [&](const RemovedFile& one) { return wanted.contains(one.path); });
+    std::erase_if(*done_.removed,
+                  [&](const RemovedFile& one) { return wanted.contains(one.path); });
   }
 
   // A file that has left the package may belong to another one now, and must not be overwritten.
@@ -189,76 +159,22 @@ class PackageRestorer {
       }
       return !own->contains(path);
     };
-    replaced_ = FindReplacedVersions(*context_, package_, as_of, options_.dir, is_foreign);
+    done_.replaced = FindReplacedVersions(*context_, package_, as_of, options_.dir, is_foreign);
   }
 
   // The content of a missing file may be in an earlier version of its row, or in an earlier file.
   void FindEarlier(const v1::AsOf& as_of) {
-    earlier_ = FindEarlierRowsOrWarn(*context_, package_, as_of);
-    never_had_ = lost_.size();
-    if (!earlier_) return;
-    const std::set files(earlier_->spoiled.files.begin(), earlier_->spoiled.files.end());
+    done_.earlier = FindEarlierRowsOrWarn(*context_, package_, as_of);
+    done_.never_had = lost_.size();
+    if (!done_.earlier) return;
+    const std::set files(done_.earlier->spoiled.files.begin(), done_.earlier->spoiled.files.end());
     for (files::DocumentTrouble& lost : lost_) {
       std::string number = kAttachmentPrefix + lost.path;  // if that is "TABLE NUMBER"
       std::ranges::replace(number, ' ', '/');
       if (!files.contains(common::JsonPath(lost.path)) && !files.contains(number)) continue;
       lost.why = Msg("it has not arrived, but the log has what was there before");
-      --never_had_;
+      --done_.never_had;
     }
-  }
-
-  // A row may lead another package to a file that the log has not seen yet.
-  Result<bool> NoteIfTaken(const std::string& path, bool differs) {
-    const std::string item = DocumentItem(EncodePath(path));
-    std::string taker;
-    if (wanted_.rules.taken.contains(item)) {
-      taker = wanted_.rules.taken.at(item);
-    } else if (differs) {
-      ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
-    }
-    if (taker.empty()) return false;
-    files_.taken.push_back({{"package", taker}, {"path", common::JsonPath(path)}});
-    if (!options_.overwrite) wanted_.rules.files_away.insert(item);
-    return true;
-  }
-
-  Status CompareFiles() {
-    using restore::PathOccupant;
-    for (const files::PlacedDocument& placed : found_.documents) {
-      const Document& document = placed.document;
-      const std::string path = common::JsonPath(document.path);
-      ASSIGN_OR_RETURN(const PathOccupant occupant, restore::PathOccupantOf(*tree_, document));
-      if (occupant == PathOccupant::kNoFile) {
-        return {Code::kExists, Msg("a folder or a link is in the way of {}", {path}),
-                Msg("move it away; nothing was changed")};
-      }
-      if (occupant == PathOccupant::kSame) {
-        ++files_.there;
-        continue;
-      }
-      const bool differs = occupant == PathOccupant::kOtherFile;
-      ASSIGN_OR_RETURN(const bool taken, NoteIfTaken(document.path, differs));
-      if ((differs || taken) && !options_.overwrite) {
-        files_.newer.push_back({{"path", path}});
-      } else {
-        ASSIGN_OR_RETURN(const files::Owner owner, OwnerFor(document.path));
-        files_.listed.push_back({{"path", path},
-                                 {"bytes", document.size},
-                                 {"owner", owner.Text()},
-                                 {"replaces", differs}});
-        files_.write.push_back(placed);
-        if (differs) files_.replacing.push_back(&placed);
-        files_.bytes += document.size;
-      }
-    }
-    return {};
-  }
-
-  Result<files::Owner> OwnerFor(const std::string& path) const {
-    Result<files::Owner> owner = ownership_.Of(*tree_, path, false);
-    if (!owner.ok() || options_.dry_run || geteuid() == 0 || geteuid() == owner->user) return owner;
-    return Status(Code::kDenied, Msg("only root can give the files to {}", {owner->Text()}),
-                  Msg("run the command with sudo"));
   }
 
   Status RunRepair() {
@@ -269,7 +185,7 @@ class PackageRestorer {
     if (!report.ok() && connection_->sqlstate() == "55P03") {
       return report.status().WithHint(Msg("SPSE is busy with these tables; try again in a minute"));
     }
-    ASSIGN_OR_RETURN(rows_, std::move(report));
+    ASSIGN_OR_RETURN(done_.rows, std::move(report));
     return {};
   }
 
@@ -280,233 +196,75 @@ class PackageRestorer {
     wanted_.rules.dry_run = false;
     wanted_.rules.rehearses = true;
     Status tried = RunRepair();
-    write_tried_ = tried.ok();
-    if (write_tried_) return {};
-    not_tried_ = restore::WhyCannotWrite(connection_->sqlstate(), tried);
-    if (!not_tried_) return tried;
+    done_.write_tried = tried.ok();
+    if (done_.write_tried) return {};
+    done_.not_tried = restore::WhyCannotWrite(connection_->sqlstate(), tried);
+    if (!done_.not_tried) return tried;
     connection_.reset();  // this frees its locks
     return {};
   }
 
-  bool Refused() const {
-    return !options_.keep_newer && (!rows_.refused.empty() || !files_.newer.empty());
-  }
-
   Status Write() {
+    std::vector<files::PlacedDocument> documents;
+    for (const auto& file : done_.files.write) documents.push_back(*file.placed);
     std::optional<restore::StagedFiles> staged;
-    if (!files_.write.empty()) {
+    if (!documents.empty()) {
       ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
       client::Fetcher fetcher(context_->handle.log(),
                               restore::NodesOf(context_->handle, {.node = node}));
-      const Status fetched =
-          staged.emplace(*tree_, ownership_)
-              .Fetch(&fetcher, files_.write, ShowProgress(Msg("restore package")));
+      const Status fetched = staged.emplace(*tree_, ownership_)
+                                 .Fetch(&fetcher, documents, ShowProgress(Msg("restore package")));
       RETURN_IF_ERROR(fetched.Prepend(Msg("nothing was changed")));
       RETURN_IF_ERROR(
-          common::KeepForeignFiles(folder_, options_.dir, files_.write, &context_->terminal));
+          common::KeepForeignFiles(folder_, options_.dir, documents, &context_->terminal));
     }
-    const auto place = [&] { return staged ? staged->Place(options_.overwrite) : Status(); };
-    if (rows_.Written() == 0) {
-      RETURN_IF_ERROR(place());
+    const auto name_files = [&] { return staged ? staged->Place(options_.overwrite) : Status(); };
+    if (done_.rows.Written() == 0) {
+      RETURN_IF_ERROR(name_files());
     } else {
       wanted_.rules.dry_run = false;
-      wanted_.rules.before_commit = place;
+      wanted_.rules.before_commit = name_files;
       const Status written = RunRepair();
       wanted_.rules.before_commit = {};
       RETURN_IF_ERROR(written);
     }
-    // The application may have written a row since the comparison. Then nothing was placed.
-    if (staged && !Refused()) staged->Keep();
+    // The application may have written a row since the comparison. Then no file got its name.
+    if (staged && !done_.Refused()) staged->Keep();
     return {};
   }
 
-  // How many rows of each table were deleted with the package, and stay away.
-  std::map<TableName, uint64_t> LeftTables() const {
-    std::map<TableName, uint64_t> tables;
-    if (!wanted_.left.ok()) return tables;
-    for (const std::string& item : wanted_.left->items) {
-      if (!rows_.parents.contains(item)) ++tables[ParseItem(item).table];
-    }
-    return tables;
-  }
-
-  // It works before and after the package is back.
-  std::string CommandForLeft() const {
-    std::string command = "restore package " + ShellWord(package_) + " --as-of " +
-                          std::to_string(wanted_.before_rows) + " --keep-newer";
-    std::set<std::string> tables(options_.also.begin(), options_.also.end());
-    for (const auto& table : LeftTables()) tables.insert(table.first.Display());
-    for (const std::string& table : tables) command += " --also " + ShellWord(table);
-    const std::string& log = context_->handle.options().log;
-    return common::ApplicationCommand(command) + (log.empty() ? "" : " --log " + ShellWord(log));
-  }
-
-  Layout LeftLayout() const {
+  // The command for the rows that stay away works before and after the package is back.
+  void NoteLeft() {
     if (!wanted_.left.ok()) {
       Note(Msg("warning: it is not known what else was deleted with the package: {}",
                {wanted_.left.status().what()}));
     }
-    return Stack(
-        {shared_.empty() ? If("left_packages",
-                              Line("Warning: the same transaction deleted rows of {left_packages}. "
-                                   "Restore each of these packages separately."))
-                         : Fixed(SharedChangesText(shared_)),
-         If("left_tables", Stack({Line("Warning: these rows were deleted with the package, but are "
-                                       "not restored. No rule "
-                                       "and no foreign key ties them to it."),
-                                  Rows("left_tables", "TABLE {name} | ROWS {rows}"),
-                                  Line("If they belong to it, this command brings them back:"),
-                                  Fixed("  " + CommandForLeft() + "\n")}))});
-  }
-
-  common::Json Facts() const {
-    const common::Json left_tables =
-        common::ListOf(LeftTables(), [](const auto& table) -> common::Json {
-          return {{"name", table.first.Display()}, {"rows", table.second}};
-        });
-    const common::Json tables = common::ListOf(rows_.tables, [](const auto& table) -> common::Json {
-      return {{"name", table.first.Display()},
-              {"inserted", table.second.inserted},
-              {"updated", table.second.updated},
-              {"unchanged", table.second.unchanged}};
-    });
-    const common::Json newer_rows =
-        common::ListOf(rows_.refused, [](const restore::RowNote& row) -> common::Json {
-          return {{"table", row.table.Display()}, {"key", row.key}, {"columns", row.columns}};
-        });
-    const common::Json missing =
-        common::ListOf(lost_, [](const files::DocumentTrouble& lost) -> common::Json {
-          return {{"path", common::JsonPath(lost.path)}, {"why", lost.why}};
-        });
-    const bool refused = Refused();
-    return {{"package", package_},
-            {"dry_run", options_.dry_run},
-            {"write_tried", write_tried_},
-            {"rows", refused ? 0 : rows_.Written()},
-            {"files", refused ? 0 : files_.write.size()},
-            {"bytes", refused ? 0 : files_.bytes},
-            {"skipped", files_.there},
-            {"tables", refused ? common::Json::array() : tables},
-            {"documents", refused ? common::Json::array() : files_.listed},
-            {"newer_rows", newer_rows},
-            {"newer_files", files_.newer},
-            {"taken_files", files_.taken},
-            {"missing", missing},
-            {"earlier", EarlierJson(earlier_)},
-            {"replaced_files", ReplacedFilesJson(replaced_)},
-            {"removed_documents", RemovedDocumentsJson(removed_)},
-            {"rekeyed_rows", RekeyedRowsJson(wanted_)},
-            {"released", restore::ErasedDocumentsJson(found_.erased)},
-            {"left_tables", common::OrNull(wanted_.left.ok(), left_tables)},
-            {"left_packages",
-             wanted_.left.ok() ? common::Json(wanted_.left->packages) : common::Json()},
-            {"shared_changes", SharedChangesJson(shared_)},
-            {"seconds", SecondsSince(start_ns_)}};
-  }
-
-  // It says that SPSE lacks nothing only if the log has nothing else of the package.
-  Layout ExplainNothing() const {
-    if (NoteDeletions(*context_, {package_}) || earlier_ || !rows_.misfits.empty() ||
-        !rows_.taken.empty() || !rows_.tied.empty() || !files_.taken.empty() || !removed_ ||
-        !removed_->empty() || (replaced_ && !replaced_->empty()) || !wanted_.rekeyed.empty())
-      return Line("Nothing was restored.");
-    if (!context_->restore_target.IsGiven())
-      return Line("Nothing was restored: SPSE lacks nothing that the log has of {package:tender}.");
-    return Line(
-        "Nothing was restored: SPSE lacks nothing that the log has of {package:tender} at that "
-        "recovery point.");
-  }
-
-  Answer MakeAnswer() const {
-    const Layout newer =
-        Stack({Rows("newer_rows", "CHANGED ROW {table} | KEY {key} | COLUMNS {columns}"),
-               Rows("newer_files", "CHANGED FILE {path}"),
-               If("taken_files", Line("Warning: other packages have these paths now, and "
-                                      "--overwrite replaces their files.")),
-               Rows("taken_files", "PACKAGE {package} | FILE {path}")});
-    if (Refused()) {
-      return {Facts(), Stack({newer, TakenNotes()}), kExitFailed,
-              Status(Code::kDiverged,
-                     Msg("SPSE has rows or files of {} in another state; nothing was changed",
-                         {package_}),
-                     Msg("--keep-newer brings back only what is missing; --overwrite also replaces "
-                         "what has changed"))};
-    }
-    const bool nothing = rows_.Written() == 0 && files_.write.empty();
-    const Layout summary = nothing            ? ExplainNothing()
-                           : options_.dry_run ? Line(
-                                                    "Nothing was changed. Without --dry-run, "
-                                                    "{package:tender} gets back {rows} {row|rows} "
-                                                    "and {files} {file|files}.")
-                                              : Line(
-                                                    "Restored: {package:tender} has got back "
-                                                    "{rows} {row|rows} and {files} {file|files}.");
-    std::vector<Layout> parts = {newer,
-                                 Rows("missing", "NOT IN THE LOG {path}"),
-                                 Rows("released", "RELEASED {path} | ORDER {order}"),
-                                 RepairNotes(rows_),
-                                 Fixed(ReplacedFilesText(replaced_)),
-                                 Fixed(RemovedDocumentsText(removed_)),
-                                 RekeyedRowsLayout(),
-                                 summary};
-    if (!nothing) {
-      parts.insert(parts.begin(),
-                   {Rows("tables",
-                         "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | UNCHANGED "
-                         "{unchanged}"),
-                    Rows("documents", "FILE {path} | SIZE {bytes:bytes} | OWNER {owner}")});
-    }
-    if (!rows_.refused.empty() || !files_.newer.empty()) {
-      parts.push_back(Line("The changed rows and files stay as they are."));
-    }
-    if (not_tried_) {
-      parts.push_back(Fixed(Msg("Note: the write was not tried, because {}. So it is not known "
-                                "whether the database accepts these rows.",
-                                {*not_tried_}) +
-                            "\n"));
-    }
-    parts.push_back(LeftLayout());
-    parts.push_back(If("released", Line("The sites have erased the contents of {released:size} "
-                                        "{file|files} on purpose. See kembarctl release list.")));
-    if (lost_.empty()) {
-      if (!nothing && !options_.dry_run && LeftTables().empty())
-        parts.push_back(NextLine(Msg("ask the committee to check this tender in SPSE.")));
-      return {Facts(), Stack(std::move(parts)), LeavesRows(rows_) ? kExitFailed : kExitOk};
-    }
-    if (never_had_ > 0) {
-      parts.push_back(
-          Fixed(Msg("Warning: the log never had {} of its files.", {CountMsg(never_had_)}) + "\n"));
-      parts.push_back(Fixed(NextText(Say("ask the committee to upload them again in SPSE."))));
-    }
-    parts.push_back(Fixed(EarlierAdvice(earlier_)));
-    return {Facts(), Stack(std::move(parts)), kExitFailed};
+    std::set<std::string> tables(options_.also.begin(), options_.also.end());
+    for (const auto& table : done_.LeftTables()) tables.insert(table.first.Display());
+    std::string also;
+    for (const std::string& table : tables) also += " --also " + ShellWord(table);
+    done_.left_command = KeepNewerCommand(*context_, package_, wanted_.before_rows, also);
   }
 
   Context* const context_;
   const PackageRestoreOptions options_;
   const restore::PlanRequest request_;
   const int64_t start_ns_ = MonoNs();
-  std::string package_;
   restore::Ownership ownership_;
   std::unique_ptr<history::LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;
   std::optional<files::Tree> tree_;
   common::TargetInspection folder_;
-  restore::WantedPackage wanted_;
+  RestoredPackage done_{.dry_run = options_.dry_run,
+                        .keep_newer = options_.keep_newer,
+                        .has_as_of = context_->restore_target.IsGiven()};
+  std::string& package_ = done_.package;
+  restore::WantedPackage& wanted_ = done_.wanted;
   restore::DocumentSnapshot& found_ = wanted_.plan.files.found;
   std::vector<files::DocumentTrouble>& lost_ = found_.referenced.dangling;
-  std::optional<restore::EarlierRows> earlier_;
-  RemovedFiles removed_;
-  std::vector<SharedUndo> shared_;
-  ReplacedVersions replaced_ = std::vector<ReplacedVersion>();
-  size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
-  PackageFiles files_;
-  restore::RepairReport rows_;
-  bool write_tried_ = false;      // a dry run has written its rows, and rolled them back
-  std::optional<Msg> not_tried_;  // why it could not
 };
 
-Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {
+Result<RestoredPackage> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {
   ASSIGN_OR_RETURN(restore::PlanRequest request,
                    RequestOfRestore(context, {.packages = {given.package}}));
   PackageRestoreOptions options = given;

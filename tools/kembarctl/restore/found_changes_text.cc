@@ -13,6 +13,7 @@
 #include "tools/common/settings/application.h"
 #include "tools/common/sql/sql.h"
 #include "tools/kembarctl/base/next_step.h"
+#include "tools/kembarctl/restore/repair_notes.h"
 #include "tools/kembarctl/terminal/format.h"
 #include "tools/restore/repair/old_rows.h"
 
@@ -31,28 +32,25 @@ std::string DsnOfThisServer() {
 // values back, and refuses if there is newer work.
 std::vector<std::string> CommandsForFoundChange(const Context& context,
                                                 const changes::FoundChange& found) {
-  const std::string as_of = " --as-of " + std::to_string(found.as_of);
-  const std::string& log = context.handle.options().log;
   std::vector<std::string> commands;
   if (found.is_dropped) return commands;
   bool needs_table = found.rows.overwritten > 0;
   for (const auto& [package, count] : found.packages) {
     if (package == kNoPackage) needs_table = true;
     if (package == kNoPackage || count.gone == 0) continue;
-    commands.push_back(common::ApplicationCommand("restore package " + ShellWord(package) + as_of +
-                                                  " --keep-newer") +
-                       (log.empty() ? "" : " --log " + ShellWord(log)));
+    commands.push_back(KeepNewerCommand(context, package, found.as_of));
   }
   if (needs_table) {
     commands.push_back("sudo " +
                        CommandForLog(context, "restore postgres --dsn " + DsnOfThisServer() +
                                                   " --table " + ShellWord(found.table.Display()) +
-                                                  as_of));
+                                                  " --as-of " + std::to_string(found.as_of)));
   }
   return commands;
 }
 
-std::string FoundChangeText(const changes::FoundChange& found, const common::Json& commands) {
+std::string FoundChangeText(const changes::FoundChange& found,
+                            const std::vector<std::string>& commands) {
   constexpr size_t kCommandsShown = 10;
   std::vector<std::string> parts;
   if (found.rows.gone > 0)
@@ -63,37 +61,40 @@ std::string FoundChangeText(const changes::FoundChange& found, const common::Jso
                      Printable(found.table.Display()) + ": " + Join(parts, ", ") + "\n";
   if (found.is_dropped)
     text += "  " + Say("The table is gone; {}", {restore::HowToSeeOldRows(found.as_of)}) + "\n";
-  for (size_t i = 0; i < std::min(commands.size(), kCommandsShown); ++i)
-    text += "  " + Printable(commands[i].get<std::string>()) + "\n";
+  for (const std::string& command : FirstShown(commands, kCommandsShown))
+    text += "  " + Printable(command) + "\n";
   if (commands.size() <= kCommandsShown) return text;
-  return text + "  " +
-         Say("… and {} more. --output json lists all.",
-             {CountMsg(commands.size() - kCommandsShown)}) +
-         "\n";
+  return text + "  " + NotShownLine(commands.size(), kCommandsShown);
 }
 
 }  // namespace
 
-void AddFoundChanges(const Context& context, const changes::ChangeList& list, common::Json* json) {
-  const auto describe = [&context](const changes::FoundChange& found) -> common::Json {
+FoundCommands CommandsForFoundChanges(const Context& context, const changes::ChangeList& list) {
+  FoundCommands commands;
+  if (!list.reconciled.ok()) return commands;
+  for (const changes::FoundChange& found : *list.reconciled)
+    commands.push_back(CommandsForFoundChange(context, found));
+  return commands;
+}
+
+common::Json FoundChangesJson(const changes::ChangeList& list, const FoundCommands& commands) {
+  size_t next = 0;
+  const auto describe = [&](const changes::FoundChange& found) -> common::Json {
     std::vector<std::string> packages;
     for (const auto& [package, count] : found.packages) {
       if (package != kNoPackage) packages.push_back(package);
     }
-    return {{"time", JsonTime(found.time_us)},
-            {"as_of", found.as_of},
-            {"table", found.table.Display()},
-            {"deleted", found.rows.gone},
-            {"updated", found.rows.overwritten},
-            {"packages", packages},
-            {"commands", CommandsForFoundChange(context, found)}};
+    return {{"time", JsonTime(found.time_us)},   {"as_of", found.as_of},
+            {"table", found.table.Display()},    {"deleted", found.rows.gone},
+            {"updated", found.rows.overwritten}, {"packages", packages},
+            {"commands", commands.at(next++)}};
   };
-  (*json)["reconciliations"] =
-      list.reconciled.ok() ? common::ListOf(*list.reconciled, describe) : common::Json();
-  (*json)["awaited_tables"] = common::ListOf(list.awaited, &TableName::Display);
+  return {{"reconciliations",
+           list.reconciled.ok() ? common::ListOf(*list.reconciled, describe) : common::Json()},
+          {"awaited_tables", common::ListOf(list.awaited, &TableName::Display)}};
 }
 
-std::string FoundChangesText(const changes::ChangeList& list, const common::Json& json,
+std::string FoundChangesText(const changes::ChangeList& list, const FoundCommands& commands,
                              size_t top) {
   if (!list.reconciled.ok()) {
     return Say("Warning: this list leaves out what the agent has found when it read tables again: "
@@ -110,11 +111,11 @@ std::string FoundChangesText(const changes::ChangeList& list, const common::Json
             "\n";
   }
   for (size_t i = 0; i < std::min(all.size(), top); ++i)
-    text += FoundChangeText(all[i], json.at("reconciliations").at(i).at("commands"));
-  if (all.size() > top)
-    text += Say("… and {} more. --output json lists all.", {CountMsg(all.size() - top)}) + "\n";
+    text += FoundChangeText(all[i], commands.at(i));
+  text += NotShownLine(all.size(), top);
   if (list.awaited.empty()) return text;
-  const auto names = json.at("awaited_tables").get<std::vector<std::string>>();
+  std::vector<std::string> names;
+  for (const TableName& table : list.awaited) names.push_back(table.Display());
   return text +
          Say("Warning: the agent has not finished reading {}, so this list may lack changes. See "
              "kembarctl status.",

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "tools/common/json/json.h"
 #include "tools/kembarctl/base/context.h"
@@ -13,9 +14,13 @@
 
 namespace kembar::ctl {
 
-// Adds the keys "reconciliations" and "awaited_tables".
-void AddFoundChanges(const Context& context, const changes::ChangeList& list, common::Json* json);
-// It needs these keys, and shows up to `top` reconciliations.
-std::string FoundChangesText(const changes::ChangeList& list, const common::Json& json, size_t top);
+// For each of the list's reconciliations, the commands that bring its rows back.
+using FoundCommands = std::vector<std::vector<std::string>>;
+FoundCommands CommandsForFoundChanges(const Context& context, const changes::ChangeList& list);
+// The keys "reconciliations" and "awaited_tables".
+common::Json FoundChangesJson(const changes::ChangeList& list, const FoundCommands& commands);
+// Shows up to `top` reconciliations.
+std::string FoundChangesText(const changes::ChangeList& list, const FoundCommands& commands,
+                             size_t top);
 
 }  // namespace kembar::ctl

@@ -5,8 +5,6 @@
 
 namespace kembar::ctl {
 
-Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | WHY {reason}"); }
-
 // Nobody has typed the usual name, and only Kembar uses it.
 Status CheckLeftOutPath(const std::string& path) {
   return path == restore::kLeftOutFile ? Status()
@@ -22,31 +20,45 @@ Status LeftOut::operator()(const restore::RefusedPart& refused) {
     return {Code::kPrecondition, Msg("{}: {}", {what, refused.reason}),
             Msg("without --strict, everything else is restored")};
   }
-  common::Json& list = refused.not_valid ? not_valid_ : list_;
-  if (refused.not_valid || ++count_ <= kListed) {
-    list.push_back(
-        {{"type", refused.object.type}, {"name", refused.object.name}, {"reason", refused.reason}});
+  const LeftOutReport::Part part{refused.object.type, refused.object.name, refused.reason};
+  if (refused.not_valid) {
+    report_.not_valid.push_back(part);
+  } else {
+    if (++report_.count <= kListed) report_.listed.push_back(part);
+    file_.Add(refused);
   }
-  if (refused.not_valid) return {};
-  file_.Add(refused);
   return {};
 }
 
-Answer LeftOut::AddTo(Answer answer) const {
-  const Status written = file_.Finish();
-  answer.json["left_out"] = list_;
-  answer.json["left_out_file"] = common::OrNull(count_ > 0 && written.ok(), file_.path());
-  answer.json["not_valid"] = not_valid_;
-  if (count_ == 0) return answer;
-  answer.trouble = Status(
+LeftOutReport LeftOut::Finish() {
+  report_.path = file_.path();
+  report_.written = file_.Finish();
+  return report_;
+}
+
+common::Json LeftOutReport::Json() const {
+  const auto part = [](const Part& one) -> common::Json {
+    return {{"type", one.type}, {"name", one.name}, {"reason", one.reason}};
+  };
+  return {{"left_out", common::ListOf(listed, part)},
+          {"left_out_file", common::OrNull(count > 0 && written.ok(), path)},
+          {"not_valid", common::ListOf(not_valid, part)}};
+}
+
+std::string LeftOutReport::Text() const {
+  return SayTable("LEFT OUT {type} | NAME {name} | WHY {reason}", listed,
+                  [](const Part& one) { return Columns(one.type, one.name, one.reason); });
+}
+
+Status LeftOutReport::Error() const {
+  if (count == 0) return {};
+  return {
       Code::kDiverged,
       Msg("restore: everything else is in the database, but the server refused {} {part|parts}, "
           "such as {}: {}",
-          {CountMsg(count_), list_[0]["name"].get<std::string>(),
-           list_[0]["reason"].get<std::string>()}),
-      written.ok() ? Msg("fix the causes, then run {} with psql", {file_.path()})
-                   : Msg("their SQL cannot be written to {}, see --left-out", {file_.path()}));
-  return answer;
+          {CountMsg(count), listed[0].name, listed[0].reason}),
+      written.ok() ? Msg("fix the causes, then run {} with psql", {path})
+                   : Msg("their SQL cannot be written to {}, see --left-out", {path})};
 }
 
 }  // namespace kembar::ctl

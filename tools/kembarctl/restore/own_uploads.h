@@ -16,8 +16,8 @@ namespace kembar::ctl {
 // would refuse the restored folder as an old copy. Call it only when all files are back.
 Status RestoreNewestCanary(history::LogReader* log, client::Fetcher* fetcher,
                            const std::string& dir, const restore::RestoreRules& rules);
-// Writes the mark of `protect`, if `dir` is the folder of this server's installed agent. The files
-// are restored already, so an error is only a warning.
+// Writes the marker file of `protect`, if `dir` is the folder of this server's installed agent. The
+// files are restored already, so an error is only a warning.
 void MarkUploadsAgain(const client::LogHandle& handle, const std::string& dir);
 
 }  // namespace kembar::ctl

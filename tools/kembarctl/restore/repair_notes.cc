@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/restore/repair_notes.h"
-#include "tools/restore/changes/change_list.h"
 
-#include <algorithm>
 #include <utility>
+
+#include "replicator/base/escape.h"
+#include "tools/common/settings/application.h"
 
 namespace kembar::ctl {
 namespace {
@@ -58,19 +59,21 @@ Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& op
   return given;
 }
 
-Layout FirstRows(std::string key, size_t shown, Layout rows) {
-  return [key = std::move(key), shown, rows = std::move(rows)](const common::Json& json) {
-    const common::Json& all = json.at(key);
-    if (all.size() <= shown) return rows(json);
-    common::Json first;
-    for (size_t i = 0; i < shown; ++i) first[key].push_back(all[i]);
-    return rows(first) +
-           Say("… and {} more. --output json lists all.", {CountMsg(all.size() - shown)}) + "\n";
-  };
+std::string KeepNewerCommand(const Context& context, const std::string& package, uint64_t as_of,
+                             const std::string& more) {
+  const std::string& log = context.handle.options().log;
+  return common::ApplicationCommand("restore package " + ShellWord(package) + " --as-of " +
+                                    std::to_string(as_of) + " --keep-newer" + more) +
+         (log.empty() ? "" : " --log " + ShellWord(log));
 }
 
-Layout DryRunLine() {
-  return Line("Nothing was changed. Only the real run checks the database's constraints.");
+std::string NotShownLine(size_t all, size_t shown) {
+  if (all <= shown) return "";
+  return Say("… and {} more. --output json lists all.", {CountMsg(all - shown)}) + "\n";
+}
+
+std::string DryRunLine() {
+  return SayLine("Nothing was changed. Only the real run checks the database's constraints.");
 }
 
 common::Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequences) {
@@ -79,11 +82,25 @@ common::Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequen
   });
 }
 
-Layout RaisedSequences() {
-  return Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}");
+std::string RaisedSequencesText(const std::vector<restore::LowSequence>& sequences) {
+  return SayTable("RAISED SEQUENCE {name} | FROM {from} | TO {to}", sequences, [](const auto& one) {
+    return Columns(one.name.Display(), one.database, one.needed);
+  });
 }
 
-common::Json WithRepairNotes(const restore::RepairReport& report, common::Json json) {
+common::Json RowsByTableJson(const std::map<TableName, uint64_t>& tables) {
+  return common::ListOf(tables, [](const auto& table) -> common::Json {
+    return {{"name", table.first.Display()}, {"rows", table.second}};
+  });
+}
+
+std::string RowsByTableText(const std::map<TableName, uint64_t>& tables) {
+  return SayTable("TABLE {name} | ROWS {rows}", tables,
+                  [](const auto& table) { return Columns(table.first.Display(), table.second); });
+}
+
+common::Json RepairNotesJson(const restore::RepairReport& report) {
+  common::Json json;
   json["fitted"] = common::ListOf(report.misfits, [](const auto& one) -> common::Json {
     return {{"name", one.first.name},
             {"how", DescribeMisfit(one.first, one.second.rows).first},
@@ -101,84 +118,87 @@ common::Json WithRepairNotes(const restore::RepairReport& report, common::Json j
   return json;
 }
 
-Layout TakenNotes(size_t shown) {
-  return Stack(
-      {If("taken_rows", Line("Warning: rows of other packages have these keys now, and --overwrite "
-                             "replaces them. The log keeps the values that it has recorded.")),
-       FirstRows("taken_rows", shown,
-                 Rows("taken_rows", "PACKAGE {package} | TABLE {table} | KEY {key}")),
-       If("tied_rows",
-          Line("Warning: these rows are not restored, because they would lead to a row or a "
-               "file of another package.")),
-       FirstRows("tied_rows", shown, Rows("tied_rows", "TABLE {table} | KEY {key}"))});
+std::string TakenRowsText(const restore::RepairReport& report, size_t shown) {
+  std::string text;
+  if (!report.taken.empty()) {
+    text += SayLine(
+                "Warning: rows of other packages have these keys now, and --overwrite replaces "
+                "them. The log keeps the values that it has recorded.") +
+            RowKeysText(report.taken, shown);
+  }
+  if (report.tied.empty()) return text;
+  return text +
+         SayLine(
+             "Warning: these rows are not restored, because they would lead to a row or a file of "
+             "another package.") +
+         SayTable("TABLE {table} | KEY {key}", FirstShown(report.tied, shown),
+                  [](const auto& row) { return Columns(row.table.Display(), row.key); }) +
+         NotShownLine(report.tied.size(), shown);
 }
 
-Layout RepairNotes(const restore::RepairReport& report) {
-  std::vector<Layout> parts = {RaisedSequences(), TakenNotes()};
+std::string RepairNotesText(const restore::RepairReport& report) {
+  std::string text = RaisedSequencesText(report.sequences) + TakenRowsText(report);
   uint64_t as_of = UINT64_MAX;
   bool may_set = false;
   for (const auto& [misfit, count] : report.misfits) {
-    parts.push_back(Fixed(DescribeMisfit(misfit, count.rows).second + "\n"));
+    text += Say(DescribeMisfit(misfit, count.rows).second) + "\n";
     if (misfit.kind == MisfitKind::kByName || misfit.kind == MisfitKind::kCast) continue;
     may_set = may_set || misfit.kind == MisfitKind::kFilled || misfit.kind == MisfitKind::kKept;
     if (misfit.kind != MisfitKind::kFilled) as_of = std::min(as_of, count.as_of);
   }
-  if (may_set)
-    parts.push_back(Line("You can choose such a value with --set SCHEMA.TABLE.COLUMN=VALUE."));
+  if (may_set) text += SayLine("You can choose such a value with --set SCHEMA.TABLE.COLUMN=VALUE.");
   if (as_of != UINT64_MAX)
-    parts.push_back(
-        Fixed(Msg("The log keeps the old values; {}", {restore::HowToSeeOldRows(as_of)}) + "\n"));
-  return Stack(std::move(parts));
+    text += Say("The log keeps the old values; {}", {restore::HowToSeeOldRows(as_of)}) + "\n";
+  return text;
 }
 
-bool LeavesRows(const restore::RepairReport& report) {
-  return std::ranges::any_of(
-      report.misfits, [](const auto& one) { return one.first.kind == MisfitKind::kNoTable; });
-}
-
-common::Json LaterWorkJson(history::LogReader* log, const restore::RepairReport& report,
-                           uint64_t until) {
+std::optional<changes::LaterWork> LaterWorkOrWarn(history::LogReader* log,
+                                                  const restore::RepairReport& report,
+                                                  uint64_t until) {
   std::map<std::string, std::string> names;
   for (const restore::ReplacedRow& row : report.replaced)
     names.insert({{row.item, row.item}, {row.found_as, row.item}});
   const auto work = changes::CountLaterWork(log, report.boundary, until, names);
-  if (!work.ok()) {
-    Note(
-        Msg("warning: the later work in these rows cannot be counted: {}", {work.status().what()}));
-    return nullptr;
-  }
-  return {{"rows", work->rows},
-          {"changes", work->changes},
-          {"largest", common::OrNull(work->largest != 0, work->largest)},
-          {"rows_of_largest", work->rows_of_largest},
-          {"rows_of_others", work->rows_of_others}};
+  if (work.ok()) return *work;
+  Note(Msg("warning: the later work in these rows cannot be counted: {}", {work.status().what()}));
+  return std::nullopt;
 }
 
-Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest) {
-  const Layout count = refused ? Line(
-                                     "Warning: --overwrite would undo {later_work.changes} later "
-                                     "{change|changes} in {later_work.rows} {row|rows}.")
-                               : Line(
-                                     "Warning: this repair undoes {later_work.changes} later "
-                                     "{change|changes} in {later_work.rows} {row|rows}.");
-  const Layout others = Line(
-      "Change {later_work.largest:plain} wrote {later_work.rows_of_largest} of these rows. Other "
-      "work wrote {later_work.rows_of_others}.");
-  const Layout undo = Line(
-      "If change {later_work.largest:plain} is the mistake, undo only that: kembarctl change undo "
-      "{later_work.largest:plain}");
-  const Layout many = Line(
-      "No single change wrote most of these rows. To undo only a mistake, find its changes: "
-      "kembarctl change list");
-  const Layout named = [=](const common::Json& json) {
-    const common::Json& work = json.at("later_work");
-    const bool most =
-        2 * work.at("rows_of_largest").get<uint64_t>() > work.at("rows").get<uint64_t>();
-    const std::string text = most ? If("later_work.rows_of_others", others)(json) : "";
-    if (refused || dry_run) return text + (most ? undo : many)(json);
-    return text + Say("The log keeps that work, with --as-of {}.", {newest}) + "\n";
-  };
-  return If("later_work.rows", Stack({count, named}));
+common::Json LaterWorkJson(const changes::LaterWork& work) {
+  return {{"rows", work.rows},
+          {"changes", work.changes},
+          {"largest", common::OrNull(work.largest != 0, work.largest)},
+          {"rows_of_largest", work.rows_of_largest},
+          {"rows_of_others", work.rows_of_others}};
+}
+
+std::string LaterWorkText(const changes::LaterWork& work, bool refused, bool dry_run,
+                          uint64_t until) {
+  if (work.rows == 0) return "";
+  std::string text = refused ? SayLine(
+                                   "Warning: --overwrite would undo {later_work.changes} later "
+                                   "{change|changes} in {later_work.rows} {row|rows}.",
+                                   work.changes, work.rows)
+                             : SayLine(
+                                   "Warning: this repair undoes {later_work.changes} later "
+                                   "{change|changes} in {later_work.rows} {row|rows}.",
+                                   work.changes, work.rows);
+  if (work.LargestWroteMost() && work.rows_of_others != 0) {
+    text += SayLine(
+        "Change {later_work.largest:plain} wrote {later_work.rows_of_largest} of these rows. Other "
+        "work wrote {later_work.rows_of_others}.",
+        work.largest, work.rows_of_largest, work.rows_of_others);
+  }
+  if (!refused && !dry_run)
+    return text + Say("The log keeps that work, with --as-of {}.", {until}) + "\n";
+  if (!work.LargestWroteMost())
+    return text + SayLine(
+                      "No single change wrote most of these rows. To undo only a mistake, find its "
+                      "changes: kembarctl change list");
+  return text + SayLine(
+                    "If change {later_work.largest:plain} is the mistake, undo only that: "
+                    "kembarctl change undo {later_work.largest:plain}",
+                    work.largest);
 }
 
 }  // namespace kembar::ctl

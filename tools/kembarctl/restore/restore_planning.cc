@@ -6,13 +6,10 @@
 #include <utility>
 
 #include "replicator/base/escape.h"
-#include "tools/common/files/tree.h"
 #include "tools/kembarctl/base/next_step.h"
-#include "tools/office/takeover/old_places.h"
 #include "tools/office/takeover/preview_text.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/restore_target.h"
-#include "tools/restore/plan/result_losses.h"
 
 namespace kembar::ctl {
 
@@ -31,28 +28,6 @@ Result<restore::PlanRequest> RequestOfRestore(Context* context, restore::Restore
   return restore::RequestOf(context->handle, target, open, std::move(scope));
 }
 
-void AcceptFilesInPlace(const std::string& dir, restore::RestorePlan* plan) {
-  restore::FilesCopy& files = plan->files;
-  const Result<files::Tree> tree = files::Tree::Open(dir);
-  if (!tree.ok()) return;                               // then no file is in place
-  files.staying = office::FindNeededFiles(files, dir);  // those with a hash
-  for (const auto& [path, stated] : files.found.referenced.stated_of_dangling) {
-    const Result<files::FileFacts> there = tree->Stat(path);
-    const auto fits_by_size = [&there](const StatedFile& one) {
-      return one.algorithm == HashKind::kNone &&
-             (one.size ? *one.size == there->size : there->size > 0);
-    };
-    if (there.ok() && std::ranges::all_of(stated, fits_by_size)) files.staying.insert(path);
-  }
-  if (files.staying.empty()) return;
-  restore::ForgetStayingFiles(files, &plan->losses);
-  std::erase_if(files.found.referenced.dangling,
-                [&files](const auto& one) { return files.staying.contains(one.path); });
-  plan->notes.push_back(Msg(
-      "These files are not in the log yet, but the folder has them, and they fit their rows: {}.",
-      {restore::AbbreviatedList(files.staying)}));
-}
-
 restore::TargetFacts FolderTarget(const Context& context, const std::string& dir,
                                   const restore::RestoreRules& rules) {
   std::string arguments = "restore documents --to " + ShellWord(dir);
@@ -65,24 +40,31 @@ restore::TargetFacts FolderTarget(const Context& context, const std::string& dir
           .restore_command = sudo + CommandForLog(context, arguments)};
 }
 
-Answer WithPlan(const restore::RestorePlan& plan, const restore::TargetFacts& target,
-                Answer answer) {
-  const restore::Losses losses = restore::LossesOnTarget(plan, target);
+ReportedLosses ReportLosses(const restore::RestorePlan& plan, const restore::TargetFacts& target) {
+  restore::Losses losses = restore::LossesOnTarget(plan, target);
   const PackageLabels labels = LabelSource::Ask(office::PackagesOfOutcome({}, losses, {}));
   Note(restore::PlanText(plan.notes, losses) + office::ConcernedTendersText(losses, {}, labels));
-  answer.json["losses"] = restore::LossesJson(losses);
-  if (!losses.empty()) {
-    answer.layout = [layout = answer.layout,
-                     above = Say(restore::LossesAboveText(losses))](const common::Json& json) {
-      constexpr ptrdiff_t kLinesBesideLosses = 14;  // more would push them off the screen
-      const std::string text = layout(json);
-      return std::ranges::count(text, '\n') > kLinesBesideLosses ? text + above : text;
-    };
-  }
-  if (!restore::BlockingLosses(losses, restore::RestoreKind::kRestore, /*accept_loss=*/false)
-           .empty())
-    answer.code = kExitFailed;
-  return answer;
+  return {std::move(losses)};
+}
+
+std::string ReportedLosses::WithReminder(const std::string& answer) const {
+  constexpr ptrdiff_t kLinesBesideLosses = 14;  // more would push them off the screen
+  if (losses.empty() || std::ranges::count(answer, '\n') <= kLinesBesideLosses) return answer;
+  return answer + Say(restore::LossesAboveText(losses));
+}
+
+int ReportedLosses::ExitCode(bool is_complete) const {
+  const auto blocking =
+      restore::BlockingLosses(losses, restore::RestoreKind::kRestore, /*accept_loss=*/false);
+  return is_complete && blocking.empty() ? kExitOk : kExitFailed;
+}
+
+std::string ErasedFilesLine(const restore::DocumentSnapshot& found) {
+  if (found.erased.empty()) return "";
+  return SayLine(
+      "The sites have erased the contents of {released:size} {file|files} on purpose. See "
+      "kembarctl release list.",
+      found.erased.size());
 }
 
 }  // namespace kembar::ctl

@@ -13,14 +13,22 @@ namespace kembar::ctl {
 
 // Adds --package and --source to the scope. kPrecondition: an open incident needs --as-of.
 Result<restore::PlanRequest> RequestOfRestore(Context* context, restore::RestoreScope scope);
-// A file may be in `dir` before it is in the log, such as a new upload. If it fits what its
-// rows state, it is no loss. This takes such files out of the plan's losses, and names them.
-void AcceptFilesInPlace(const std::string& dir, restore::RestorePlan* plan);
 // The folder into which this command has restored files by these rules.
 restore::TargetFacts FolderTarget(const Context& context, const std::string& dir,
                                   const restore::RestoreRules& rules);
-// Shows the losses, and adds them to the answer. The table of policies may change its exit code.
-Answer WithPlan(const restore::RestorePlan& plan, const restore::TargetFacts& target,
-                Answer answer);
+
+// The losses of a restore. People get them on standard error, before the answer.
+struct ReportedLosses {
+  restore::Losses losses;
+
+  // Ends a long answer with a line that points back to them.
+  std::string WithReminder(const std::string& answer) const;
+  // A restore that has done all its work still fails if the policy for one of its losses says so.
+  int ExitCode(bool is_complete = true) const;
+};
+ReportedLosses ReportLosses(const restore::RestorePlan& plan, const restore::TargetFacts& target);
+
+// Says how many of the files were erased on purpose, if any were.
+std::string ErasedFilesLine(const restore::DocumentSnapshot& found);
 
 }  // namespace kembar::ctl

@@ -12,7 +12,6 @@
 #include "replicator/schema/percent.h"
 #include "replicator/schema/writer.h"
 #include "tools/common/files/tree.h"
-#include "tools/common/files/weak_hashes.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/database.h"
@@ -341,28 +340,6 @@ TakeoverHistory LateAtSite(const client::LogHandle& handle, const std::string& s
   }
   std::erase_if(history->finds, [&site](const auto& one) { return one.second.site != site; });
   return *std::move(history);
-}
-
-std::set<std::string> FindNeededFiles(const restore::FilesCopy& files, const std::string& dir) {
-  std::set<std::string> needed;
-  const Result<files::Tree> tree = files::Tree::Open(dir);
-  if (!tree.ok()) return needed;
-  for (const auto& [path, stated] : files.found.referenced.stated_of_dangling) {
-    const auto uses = [all = &stated](HashKind kind) {
-      return std::ranges::count(*all, kind, &StatedFile::algorithm) > 0;
-    };
-    if (!uses(HashKind::kMd5) && !uses(HashKind::kSha1) && !uses(HashKind::kSha256)) continue;
-    files::WeakHashes hashes(uses(HashKind::kMd5), uses(HashKind::kSha1));
-    const auto hash = [&hashes](const Digest&, const std::string& bytes) {
-      hashes.Update(bytes);
-      return Status::Ok();
-    };
-    Document read;
-    if (files::ReadContent(*tree, path, hash, &read).ok() && hashes.Finish(&read).ok() &&
-        MismatchOf(read, stated) == Flaw::kNone)
-      needed.insert(path);
-  }
-  return needed;
 }
 
 }  // namespace kembar::office

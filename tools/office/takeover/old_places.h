@@ -44,8 +44,4 @@ Status NoteSetAside(const client::LogHandle& handle, const std::string& source,
 // The finds that lie at this site. If the log cannot be read, it warns.
 TakeoverHistory LateAtSite(const client::LogHandle& handle, const std::string& site);
 
-// The files in `dir` that restored rows name, that the log never had, and that have the hash which
-// these rows state. A path alone proves nothing, because SPSE may have used it again.
-std::set<std::string> FindNeededFiles(const restore::FilesCopy& files, const std::string& dir);
-
 }  // namespace kembar::office

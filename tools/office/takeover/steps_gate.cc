@@ -13,6 +13,7 @@
 #include "tools/office/takeover/steps.h"
 #include "tools/restore/plan/log_losses.h"
 #include "tools/restore/plan/result_losses.h"
+#include "tools/restore/plan/target_probes.h"
 
 namespace kembar::office {
 
@@ -82,7 +83,7 @@ Status TakeoverSteps::ExamineOld() {
   if (restore::FilesCopy& files = preflight_->plan.files;
       !journal_->dir.empty() && !journal_->warm_dir) {
     const DirectoryFacts& folder = *preflight_->facts.directory;
-    places.staying = files.staying = FindNeededFiles(files, folder.dir);
+    places.staying = files.staying = restore::FindNeededFiles(files, folder.dir);
     // The files that a resumed run finds beside the restored ones stay with SPSE.
     if (!journal_->progress.has_files && files::Tree::Open(folder.dir).ok() &&
         (folder.target_office == common::TargetOffice::kThisOffice ||

@@ -58,6 +58,8 @@ struct LaterWork {
   uint64_t changes = 0, rows = 0;
   uint64_t largest = 0, rows_of_largest = 0;  // the number of the change that wrote most of them
   uint64_t rows_of_others = 0;
+
+  bool LargestWroteMost() const { return 2 * rows_of_largest > rows; }
 };
 // `rows` leads from each item that a row may have to one name of that row.
 Result<LaterWork> CountLaterWork(LogReader* log, const TransactionBoundary& after, uint64_t until,

@@ -227,4 +227,14 @@ Result<UndoPlan> PlanUndo(postgres::Connection* connection,
   return UndoPlan{std::move(plan.rows), std::move(report)};
 }
 
+TableUndo UndoReport::Total() const {
+  TableUndo all;
+  for (const auto& [name, table] : tables) {
+    all.updated += table.updated;
+    all.values += table.values;
+    all.returned += table.returned;
+  }
+  return all;
+}
+
 }  // namespace kembar::changes

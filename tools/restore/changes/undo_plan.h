@@ -49,6 +49,12 @@ struct UndoReport {
   Result<std::map<std::string, IncompletePackage>> incomplete =
       std::map<std::string, IncompletePackage>();
   uint64_t checked_at = 0;
+
+  TableUndo Total() const;
+  // Whether every value, row and file that the changes had overwritten or deleted is back.
+  bool IsComplete() const {
+    return staying.empty() && deleted_later.empty() && held_back.empty() && files.missing.empty();
+  }
 };
 
 struct UndoPlan {

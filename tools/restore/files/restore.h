@@ -26,6 +26,8 @@ struct RestoreReport {
   std::vector<files::DocumentTrouble>
       refused;  // a different file exists there, or the name is not possible
   std::vector<const files::PlacedDocument*> written;  // those of `files`, among the given documents
+
+  bool IsComplete() const { return missing.empty() && refused.empty(); }
 };
 
 // Says whether a file with these facts is known to have the document's content on the disk. Many

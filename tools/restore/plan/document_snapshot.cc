@@ -134,6 +134,12 @@ common::Json ErasedDocumentsJson(const std::vector<ErasedDocument>& erased) {
   });
 }
 
+common::Json FileProblemsJson(const std::vector<files::DocumentTrouble>& problems) {
+  return common::ListOf(problems, [](const files::DocumentTrouble& one) -> common::Json {
+    return {{"package", one.package}, {"path", common::JsonPath(one.path)}, {"why", one.why}};
+  });
+}
+
 Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
                                               const std::vector<std::string>& packages,
                                               const v1::AsOf& as_of, const Transit& transit) {

@@ -27,6 +27,8 @@ struct ErasedDocument {
 };
 // Returns a list of {package, path, order}.
 common::Json ErasedDocumentsJson(const std::vector<ErasedDocument>& erased);
+// Returns a list of {package, path, why}.
+common::Json FileProblemsJson(const std::vector<files::DocumentTrouble>& problems);
 
 inline files::PlacedDocument PlacedOf(const LoggedContent& content) {
   return {content.package, content.index, content.document, content.time_us};

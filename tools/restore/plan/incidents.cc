@@ -118,6 +118,15 @@ Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
   return all;
 }
 
+bool DropUnjudged(const client::LogHandle& handle, std::vector<Incident>* all) {
+  constexpr int64_t kAgentNeedsUs = 90'000'000;
+  if (handle.cluster()->Primary(handle.log()) == nullptr) return false;  // no agent can write one
+  const auto is_unjudged = [](const Incident& one) {
+    return one.index == 0 && WallUs() - one.last_good_time_us < kAgentNeedsUs;
+  };
+  return std::erase_if(*all, is_unjudged) > 0;
+}
+
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
   std::erase_if(all,
@@ -284,6 +293,16 @@ Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
     if (shape.root == table && name != table) prefixes.push_back(RowPrefix(name));
   }
   return prefixes;
+}
+
+Status EndExpiries(const client::LogHandle& handle, const std::vector<Incident>& all,
+                   const std::set<std::string>& tables, const std::string& reason) {
+  const auto is_meant = [&tables](const std::string& table) { return tables.contains(table); };
+  for (const Incident& one : all) {
+    if (!one.expiry || one.end || !std::ranges::all_of(one.tables, is_meant)) continue;
+    RETURN_IF_ERROR(EndIncident(handle, one, reason));
+  }
+  return {};
 }
 
 }  // namespace kembar::restore

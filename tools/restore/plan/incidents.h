@@ -19,6 +19,9 @@ namespace kembar::restore {
 // Returns the incidents of the log, the oldest first. It includes a loss at the end of the log that
 // the agent has not written an incident for; the `index` of that one is 0.
 Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
+// An agent waits briefly before it writes an incident, because a migration may fill its tables
+// again. This removes the losses that it may still be judging, and says whether there were any.
+bool DropUnjudged(const client::LogHandle& handle, std::vector<Incident>* all);
 // Only those that spoil the newest state (SpoilsNewest).
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
 
@@ -48,6 +51,9 @@ Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string&
 // Closes an incident in the operator's name. That needs a primary.
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,
                    const std::string& reason);
+// Closes each open expiry among `all` that concerns only these tables.
+Status EndExpiries(const client::LogHandle& handle, const std::vector<Incident>& all,
+                   const std::set<std::string>& tables, const std::string& reason);
 
 // kInvalid: the table is in the packages, and its clean-ups cannot be accepted.
 Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table);

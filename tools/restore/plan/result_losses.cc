@@ -90,6 +90,20 @@ void ForgetStayingFiles(const FilesCopy& copy, Losses* losses) {
   if (loss->subjects.empty()) losses->erase(loss);
 }
 
+void SettleFileLosses(std::set<std::string> staying, bool single_files, RestorePlan* plan) {
+  if (single_files)
+    std::erase_if(plan->losses, [](const Loss& one) { return one.kind == LossKind::kInitialSync; });
+  if (staying.empty()) return;
+  FilesCopy& files = plan->files;
+  files.staying = std::move(staying);
+  ForgetStayingFiles(files, &plan->losses);
+  std::erase_if(files.found.referenced.dangling,
+                [&files](const auto& one) { return files.staying.contains(one.path); });
+  plan->notes.push_back(Msg(
+      "These files are not in the log yet, but the folder has them, and they fit their rows: {}.",
+      {AbbreviatedList(files.staying)}));
+}
+
 bool IsForeseen(const Loss& loss, const Losses& shown, bool refused) {
   using enum LossKind;
   const auto has = [&shown](LossKind kind) { return FindLoss(shown, kind) != nullptr; };

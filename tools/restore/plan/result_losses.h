@@ -27,4 +27,8 @@ bool IsForeseen(const Loss& loss, const Losses& shown, bool refused);
 // Takes the files that the target has kept out of the loss of missing files.
 void ForgetStayingFiles(const FilesCopy& copy, Losses* losses);
 
+// Corrects the plan after a restore of files. The `staying` files are in the folder and fit their
+// rows, so they become a note. For `single_files`, the rest of an initial sync is no loss.
+void SettleFileLosses(std::set<std::string> staying, bool single_files, RestorePlan* plan);
+
 }  // namespace kembar::restore

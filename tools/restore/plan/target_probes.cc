@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "tools/common/files/tree.h"
+#include "tools/common/files/weak_hashes.h"
 #include "tools/common/mapping/mapping.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/restore/rows/schema_objects.h"
@@ -73,6 +75,43 @@ Result<std::set<std::pair<std::string, std::string>>> ProbeRoleSettings(
       own.emplace(role, setting);
   }
   return own;
+}
+
+std::set<std::string> FindNeededFiles(const FilesCopy& files, const std::string& dir) {
+  std::set<std::string> needed;
+  const Result<files::Tree> tree = files::Tree::Open(dir);
+  if (!tree.ok()) return needed;
+  for (const auto& [path, stated] : files.found.referenced.stated_of_dangling) {
+    const auto uses = [all = &stated](HashKind kind) {
+      return std::ranges::count(*all, kind, &StatedFile::algorithm) > 0;
+    };
+    if (!uses(HashKind::kMd5) && !uses(HashKind::kSha1) && !uses(HashKind::kSha256)) continue;
+    files::WeakHashes hashes(uses(HashKind::kMd5), uses(HashKind::kSha1));
+    const auto hash = [&hashes](const Digest&, const std::string& bytes) {
+      hashes.Update(bytes);
+      return Status::Ok();
+    };
+    Document read;
+    if (files::ReadContent(*tree, path, hash, &read).ok() && hashes.Finish(&read).ok() &&
+        MismatchOf(read, stated) == Flaw::kNone)
+      needed.insert(path);
+  }
+  return needed;
+}
+
+std::set<std::string> FindFittingFiles(const FilesCopy& files, const std::string& dir) {
+  const Result<files::Tree> tree = files::Tree::Open(dir);
+  if (!tree.ok()) return {};
+  std::set<std::string> fitting = FindNeededFiles(files, dir);
+  for (const auto& [path, stated] : files.found.referenced.stated_of_dangling) {
+    const Result<files::FileFacts> there = tree->Stat(path);
+    const auto fits_by_size = [&there](const StatedFile& one) {
+      return one.algorithm == HashKind::kNone &&
+             (one.size ? *one.size == there->size : there->size > 0);
+    };
+    if (there.ok() && std::ranges::all_of(stated, fits_by_size)) fitting.insert(path);
+  }
+  return fitting;
 }
 
 }  // namespace kembar::restore

@@ -21,4 +21,11 @@ std::vector<BaseFacts> ProbeBases(const DatabaseCopy& copy, const std::string& d
 Result<std::set<std::pair<std::string, std::string>>> ProbeRoleSettings(
     postgres::Connection* server, const DatabaseCopy& copy, const std::set<std::string>& roles);
 
+// The files in `dir` that restored rows name, that the log never had, and that have the hash which
+// these rows state. A path alone proves nothing, because SPSE may have used it again.
+std::set<std::string> FindNeededFiles(const FilesCopy& files, const std::string& dir);
+// Those, and the ones whose rows state no hash, and that fit by their size. A file may be in `dir`
+// before it is in the log, such as a new upload.
+std::set<std::string> FindFittingFiles(const FilesCopy& files, const std::string& dir);
+
 }  // namespace kembar::restore

@@ -446,6 +446,11 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, history::LogRe
   return report;
 }
 
+bool RepairReport::LeavesRows() const {
+  return std::ranges::any_of(
+      misfits, [](const auto& one) { return one.first.kind == Misfit::Kind::kNoTable; });
+}
+
 uint64_t RepairReport::Written() const {
   uint64_t rows = 0;
   for (const auto& [name, table] : tables) rows += table.inserted + table.updated + table.deleted;

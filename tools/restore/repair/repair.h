@@ -75,6 +75,7 @@ struct RepairReport {
   std::map<Misfit, MisfitRows> misfits;
 
   uint64_t Written() const;  // how many rows were inserted, updated or deleted
+  bool LeavesRows() const;   // whether rows stay away because their table is gone
 };
 
 Result<RepairReport> Repair(history::LogReader* log, const history::CapturedDatabase& captured,

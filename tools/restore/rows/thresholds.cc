@@ -59,4 +59,21 @@ ProcurementMethod Thresholds::Judge(std::string_view value, const std::string& c
                                                               : ProcurementMethod::kDirectPossible;
 }
 
+ValueByMethod SumByMethod(const std::vector<PackageFinding>& packages, const Thresholds& thresholds,
+                          std::string_view date) {
+  ValueByMethod sums;
+  for (const PackageFinding& package : packages) {
+    const ProcurementMethod method = thresholds.Judge(package.value, package.category, date);
+    ValueByMethod::Share& share = method == ProcurementMethod::kTenderNeeded ? sums.tender_needed
+                                  : method == ProcurementMethod::kDirectPossible
+                                      ? sums.direct_possible
+                                      : sums.unknown;
+    ++share.count;
+    if (!IsDecimal(package.value)) continue;
+    share.value = AddDecimals(share.value, package.value);
+    sums.total = AddDecimals(sums.total, package.value);
+  }
+  return sums;
+}
+
 }  // namespace kembar::restore

@@ -9,8 +9,10 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "replicator/base/status.h"
+#include "tools/restore/rows/compare.h"
 
 namespace kembar::restore {
 
@@ -37,5 +39,17 @@ class Thresholds {
   std::map<std::string, std::map<std::string, std::string, std::less<>>> limits_;
   std::map<std::string, std::string> kinds_;  // category in lower case -> kind
 };
+
+// The values of packages, as exact decimals. A package without a value is only counted.
+struct ValueByMethod {
+  struct Share {
+    uint64_t count = 0;
+    std::string value = "0";
+  };
+  std::string total = "0";
+  Share tender_needed, direct_possible, unknown;
+};
+ValueByMethod SumByMethod(const std::vector<PackageFinding>& packages, const Thresholds& thresholds,
+                          std::string_view date);
 
 }  // namespace kembar::restore
