@@ -13,8 +13,6 @@
 
 #include "tools/kembarctl/base/context.h"
 #include "tools/kembarctl/terminal/layout.h"
-#include "tools/restore/rows/compare.h"
-#include "tools/restore/rows/thresholds.h"
 
 namespace CLI {
 class App;

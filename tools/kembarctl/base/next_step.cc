@@ -11,12 +11,8 @@ std::string CommandForLog(const Context& context, const std::string& arguments) 
   return "kembarctl " + arguments + (log.empty() ? "" : " --log " + ShellWord(log));
 }
 
-Layout NextLine(const Msg& step) { return Fixed(NextText(Say(step))); }
-
 std::string NextStatusText(const Context& context) {
   return NextText(Say(Msg::Plain(CommandForLog(context, "status"))));
 }
-
-Layout NextIsStatus(const Context& context) { return Fixed(NextStatusText(context)); }
 
 }  // namespace kembar::ctl

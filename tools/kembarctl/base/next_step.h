@@ -7,15 +7,12 @@
 #include <string>
 
 #include "tools/kembarctl/base/context.h"
-#include "tools/kembarctl/terminal/layout.h"
 
 namespace kembar::ctl {
 
 // "kembarctl WORDS", for the log that the running command has named.
 std::string CommandForLog(const Context& context, const std::string& arguments);
-Layout NextLine(const Msg& step);
 // Only `status` knows whether the office is safe again, and what is left to do.
 std::string NextStatusText(const Context& context);
-Layout NextIsStatus(const Context& context);
 
 }  // namespace kembar::ctl
