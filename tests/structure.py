@@ -38,6 +38,10 @@ NOT_JSON = re.compile(r"toml::parse|[^\w]::accept")
 JSON_PARSERS = {"replicator/base/json.cc": "parse", "replicator/schema/document.cc": "sax_parse",
                 "tools/copies/import/row.cc": "sax_parse"}
 
+# One module reads PostgreSQL's slots and drops them. It also makes the statement that an operator is told to type.
+SLOT_SQL = re.compile(r"pg_replication_slots|pg_drop_replication_slot|DROP_REPLICATION_SLOT")
+SLOT_MODULE = ("tools/common/postgres/server_state.", "tools/common/postgres/ownership.")
+
 errors = []
 
 
@@ -148,6 +152,8 @@ def check_text(path, lines):
             call = BARE_JSON.search(NOT_JSON.sub("", code))
             if call and not path.startswith("tests/") and JSON_PARSERS.get(path) != call.group(1):
                 error(path, number, "deep JSON ends the program: use ParseJson of replicator/base/json.h")
+            if SLOT_SQL.search(code) and not path.startswith(("tests/", *SLOT_MODULE)):
+                error(path, number, "use ReadSlots, DropSlot or DropSlotStatement of tools/common/postgres")
 
 
 def check_registered(root, path):

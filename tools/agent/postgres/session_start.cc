@@ -18,7 +18,7 @@
 #include "tools/agent/postgres/stream/history_gap.h"
 #include "tools/common/client/failure_cause.h"
 #include "tools/common/postgres/login_errors.h"
-#include "tools/common/postgres/slots.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/target/identity.h"
 #include "tools/common/target/start_facts.h"
 
@@ -296,7 +296,7 @@ Status Session::PrepareSlot(const common::StartPlan& plan, const common::StartFa
   if (plan.new_slot) {
     ASSIGN_OR_RETURN(const std::optional<common::SlotState> slot, database_.ReadSlot());
     // The server goes on creating a slot for an agent that has ended.
-    RETURN_IF_ERROR(postgres::DropSlot(database_.connection(), postgres_.slot,
+    RETURN_IF_ERROR(postgres::DropSlot(database_.connection(), postgres_.slot, {postgres_.slot},
                                        {.end = slot && slot->unfinished})
                         .status()
                         .Prepend(Msg("drop slot {}", {postgres_.slot})));

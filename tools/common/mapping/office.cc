@@ -74,9 +74,10 @@ std::string CarriedAsToml(std::string_view key, const OfficeJson& value) {
       return value.is_number_integer() && value.get<int64_t>() >= 0 ? value.dump() : "";
     case KeyForm::kFlag: return value.is_boolean() ? value.dump() : "";
     case KeyForm::kName: return IsPlainSqlName(text) ? Quoted(text) : "";
-    // The guard may drop this slot, so it must not be that of another program.
+    // The guard may drop this slot. So the log may give only a name that is Kembar's in any case
+    // (postgres/ownership.h).
     case KeyForm::kSlot:
-      return HasOnly(text, "_") && text.starts_with("kembar") ? Quoted(text) : "";
+      return HasOnly(text, "_") && text.starts_with("kembar_") ? Quoted(text) : "";
     case KeyForm::kPatterns: return PatternsAsToml(value);
   }
   return {};

@@ -2,6 +2,7 @@
 #include "tools/common/postgres/access_facts.h"
 
 #include <filesystem>
+#include "tools/common/postgres/ownership.h"
 
 namespace kembar::postgres {
 namespace {
@@ -32,18 +33,11 @@ Status ReadConfigurationFacts(Connection* connection, PostgresFacts* facts) {
 }
 
 Status ReadRoleAttributes(Connection* connection, PostgresFacts* facts) {
-  ASSIGN_OR_RETURN(
-      const Rows role,
-      connection->Query("SELECT rolcanlogin AND (rolreplication OR rolsuper), "
-                        "has_database_privilege(oid, current_database(), 'CREATE') AND "
-                        "has_database_privilege(oid, current_database(), 'CONNECT'), "
-                        "rolconnlimit = 0 AND NOT rolsuper "
-                        "FROM pg_roles WHERE rolname = $1",
-                        {facts->role}));
-  facts->role_exists = !role.empty();
-  facts->role_replicates = facts->role_exists && role[0][0] == "t";
-  facts->role_creates = facts->role_exists && role[0][1] == "t";
-  facts->role_shut_out = facts->role_exists && role[0][2] == "t";
+  ASSIGN_OR_RETURN(const std::optional<Role> role, FindRole(connection, facts->role));
+  facts->role_exists = role.has_value();
+  facts->role_replicates = role && role->logs_in && (role->replicates || role->is_superuser);
+  facts->role_creates = role && role->creates_here;
+  facts->role_shut_out = role && role->connection_limit == 0 && !role->is_superuser;
   return {};
 }
 
@@ -134,27 +128,25 @@ std::string IsRoleForAgent() {
 }
 
 Status ReadStreamFacts(Connection* connection, PostgresFacts* facts) {
-  ASSIGN_OR_RETURN(
-      const Rows rows,
-      connection->Query(
-          "SELECT pg_is_in_recovery(), current_setting('wal_level'), "
-          "current_setting('max_slot_wal_keep_size', true), current_database(), "
-          "current_setting('max_replication_slots'), (SELECT count(*) FROM pg_replication_slots "
-          "WHERE slot_name !~ '^kembar_' AND strpos(slot_name, $2) <> 1), "
-          "current_setting('max_wal_senders'), (SELECT count(*) FROM pg_stat_replication "
-          "WHERE usename <> $1), current_setting('is_superuser')",
-          {facts->role, facts->slots}));
-  const std::vector<Value>& row = rows.at(0);
+  ASSIGN_OR_RETURN(const Rows rows,
+                   connection->Query("SELECT pg_is_in_recovery(), current_database(), "
+                                     "current_setting('is_superuser')"));
   facts->version = connection->server_version();
-  facts->standby = row[0] == "t";
-  facts->wal_level = Text(row[1]);
-  facts->wal_unlimited = row[2] == "-1";
-  facts->slots_max = Number(row[4]);
-  facts->slots_of_others = Number(row[5]);
-  facts->senders_max = Number(row[6]);
-  facts->senders_of_others = Number(row[7]);
-  facts->database = Text(row[3]);
-  facts->files_read = row[8] == "on";
+  facts->standby = rows.at(0)[0] == "t";
+  facts->database = Text(rows[0][1]);
+  facts->files_read = rows[0][2] == "on";
+  ASSIGN_OR_RETURN(Settings settings, ReadSettings(connection));
+  facts->wal_level = settings["wal_level"].value;
+  facts->wal_unlimited = settings["max_slot_wal_keep_size"].value == "-1";
+  facts->slots_max = Number(settings["max_replication_slots"].value);
+  facts->senders_max = Number(settings["max_wal_senders"].value);
+  ASSIGN_OR_RETURN(std::vector<Slot> slots, ReadSlots(connection));
+  std::erase_if(slots, [&](const Slot& slot) { return SeemsOwn(slot, {facts->slots}); });
+  facts->slots_of_others = slots.size();
+  ASSIGN_OR_RETURN(std::vector<Session> senders, ReadSessions(connection));
+  std::erase_if(senders,
+                [&](const Session& one) { return !one.is_sender || one.role == facts->role; });
+  facts->senders_of_others = senders.size();
   facts->machine_read = false;
   return ReadRoleAttributes(connection, facts);
 }

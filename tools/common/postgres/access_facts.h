@@ -24,7 +24,7 @@ inline constexpr char kOfficeRelations[] =
 // superuser could become one, so the agent is never made one.
 std::string IsRoleForAgent();
 
-// The settings of the running server and the attributes of the role, in two cheap queries. They
+// The settings of the running server and the attributes of the role, in a few cheap queries. They
 // show each lack that stops the agent.
 Status ReadStreamFacts(Connection* connection, PostgresFacts* facts);
 // Only the facts about the agent's role, also those of pg_hba.conf if `facts->files_read`.

@@ -6,20 +6,13 @@
 
 #include "replicator/base/decimal.h"
 #include "replicator/base/postgres_command.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/postgres/standby_names.h"
 
 namespace kembar::common {
 namespace {
 
 using postgres::Rows, postgres::Text, postgres::Value;
-
-constexpr int kVersionWalStatus = 130'000;
-constexpr int kVersionLossReason = 170'000;
-
-Lsn LsnOf(const Value& value) {
-  const Result<Lsn> lsn = capture::ParseLsn(Text(value));
-  return lsn.ok() ? *lsn : 0;
-}
 
 }  // namespace
 
@@ -113,44 +106,35 @@ Result<bool> CanaryIsOlder(postgres::Connection* connection, const PostgresConfi
 
 Result<std::optional<SlotState>> ReadSlot(postgres::Connection* connection,
                                           const PostgresConfig& config) {
-  const bool wal_status = connection->server_version() >= kVersionWalStatus;
-  // A plain role does not see pg_stat_replication, but it sees which standbys the server waits for.
-  const std::string sql =
-      std::string("SELECT plugin = 'pgoutput' AND database = current_database(), ") +
-      (wal_status ? "wal_status" : "'reserved'") +
-      ", confirmed_flush_lsn, pg_catalog.pg_current_wal_lsn(), restart_lsn, "
-      "current_setting('synchronous_standby_names'), database, "
-      "pg_catalog.pg_current_wal_insert_lsn(), " +
-      (connection->server_version() >= kVersionLossReason ? "invalidation_reason" : "NULL") +
-      " FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
-  ASSIGN_OR_RETURN(const Rows rows, connection->QueryOften(sql, {config.slot}));
-  if (rows.empty()) return std::optional<SlotState>();
-  const std::vector<Value>& row = rows[0];
-  if (row[0] != "t") {
+  ASSIGN_OR_RETURN(const auto slot, postgres::FindSlot(connection, config.slot));
+  if (!slot) return std::optional<SlotState>();
+  if (!slot->here || !IsOwn(*slot, {config.slot})) {
     return Status(
         Code::kInvalid,
         Msg("{}: slot {} is not ours: it belongs to {}",
             {connection->where(), config.slot,
-             row[6] ? Msg("another plugin or another database ({})", {*row[6]})
-                    : Msg("a physical standby")}),
+             slot->database.empty()
+                 ? Msg("a physical standby")
+                 : Msg("another plugin or another database ({})", {slot->database})}),
         Msg("if nothing reads it any more: {}; otherwise set postgres.slot to another name",
             {DropSlotHint(connection->where(), config.slot)}));
   }
-  SlotState state{.confirmed = LsnOf(row[2]),
-                  .written = LsnOf(row[3]),
-                  .synchronous = postgres::NamesStandby(Text(row[5]), config.application_name),
-                  .unfinished = !row[2]};
+  // A plain role does not see the state of a standby, but it sees which ones the server waits for.
+  SlotState state{
+      .confirmed = slot->confirmed,
+      .written = slot->written,
+      .synchronous = postgres::NamesStandby(slot->standby_names, config.application_name),
+      .unfinished = slot->confirmed == 0};
   // A server that gives a slot up for its size forgets where its WAL began.
-  const bool was_idle = row[8] == "idle_timeout";
-  state.wal_gone = row[4] && ((row[1] == "lost" && !was_idle) || state.confirmed > LsnOf(row[7]));
-  if (row[1] == "lost" || !row[4]) {
-    state.lost_by = was_idle ? "idle_replication_slot_timeout" : "max_slot_wal_keep_size";
-  }
+  state.wal_gone =
+      slot->restart != 0 && ((slot->lost && !slot->was_idle) || slot->confirmed > slot->inserted);
+  if (slot->lost || slot->restart == 0)
+    state.lost_by = slot->was_idle ? "idle_replication_slot_timeout" : "max_slot_wal_keep_size";
   return std::optional<SlotState>(std::move(state));
 }
 
 Msg DropSlotHint(const std::string& place, const std::string& slot) {
-  return PsqlHint(place, {"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(slot) + ")"});
+  return PsqlHint(place, {postgres::DropSlotStatement(slot)});
 }
 
 }  // namespace kembar::common

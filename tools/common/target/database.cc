@@ -8,6 +8,7 @@
 #include "tools/common/history/standby_position.h"
 #include "tools/common/history/utc_time.h"
 #include "tools/common/postgres/local_login.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/target/evidence.h"
 
@@ -42,16 +43,13 @@ Result<postgres::Rows> CopyOwnTable(postgres::Connection* connection, const std:
 
 Status ReadSignsOfServer(history::LogReader* log, postgres::Connection* connection,
                          const std::string& name, DatabaseSigns* signs) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows slots,
-      connection->Query("SELECT slot_name::text ~ '^kembar', plugin = 'pgoutput', active"
-                        " FROM pg_replication_slots WHERE database = $1",
-                        {name}));
-  for (const auto& slot : slots) {
-    const bool of_agent = slot[0] == "t" || (slot[1] == "t" && signs->canary != CanarySign::kNone);
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(connection));
+  for (const postgres::Slot& slot : slots) {
+    if (slot.database != name) continue;
+    const bool of_agent = SeemsOwn(slot, {}, /*beside_canary=*/signs->canary != CanarySign::kNone);
     signs->has_slot = true;
     signs->has_agent |= of_agent;
-    signs->agent_reads |= of_agent && slot[2] == "t";
+    signs->agent_reads |= of_agent && slot.active();
   }
   if (log == nullptr) return {};
   ASSIGN_OR_RETURN(

@@ -12,6 +12,7 @@
 #include "tools/common/files/trace.h"
 #include "tools/common/history/captured.h"
 #include "tools/common/history/log_reader.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/evidence.h"
@@ -145,13 +146,12 @@ Result<PostgresConfig> CaptureOfDatabase(const TargetStateQuery& question,
   if (known && known->Source() == question.source) return *known;
   PostgresConfig config;
   config.name = question.source.substr(question.source.find('/') + 1);
-  ASSIGN_OR_RETURN(
-      const postgres::Value slot,
-      inside->QueryValue(
-          "SELECT slot_name FROM pg_replication_slots WHERE database = current_database()"
-          " AND plugin = 'pgoutput' AND NOT temporary ORDER BY slot_name::text !~ '^kembar' LIMIT "
-          "1"));
-  config.slot = postgres::Text(slot);
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(inside));
+  for (const postgres::Slot& slot : slots) {
+    if (!slot.here || slot.temporary || slot.plugin != postgres::kOutputPlugin) continue;
+    if (config.slot.empty() || SeemsOwn(slot, {})) config.slot = slot.name;
+    if (SeemsOwn(slot, {})) break;
+  }
   return config;
 }
 

@@ -16,6 +16,7 @@
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
+#include "tools/common/postgres/server_state.h"
 #include "tools/common/target/folder.h"
 #include "tools/office/drills/drill_limits.h"
 #include "tools/office/drills/rehearsal_plan.h"
@@ -130,13 +131,11 @@ class RehearsalRun {
 
   // It runs in the transaction that makes the roles.
   Status NoteNewRoles(const RolePlan& roles, const LocalRoles& before) {
-    ASSIGN_OR_RETURN(const postgres::Rows all,
-                     server().admin()->Query("SELECT rolname, oid FROM pg_roles"));
-    for (const auto& row : all) {
-      const std::string& name = postgres::Text(row[0]);
-      const bool planned = roles.usable.contains(name) || name == kServiceUserName;
-      if (name == WorkName(state_.log) || (planned && !before.contains(name)))
-        state_.roles.push_back(postgres::Number(row[1]));
+    ASSIGN_OR_RETURN(const auto all, postgres::ReadRoles(server().admin()));
+    for (const postgres::Role& role : all) {
+      const bool planned = roles.usable.contains(role.name) || role.name == kServiceUserName;
+      if (role.name == WorkName(state_.log) || (planned && !before.contains(role.name)))
+        state_.roles.push_back(role.oid);
     }
     return Save();
   }
@@ -144,9 +143,8 @@ class RehearsalRun {
   Status RestoreRows() {
     client::Audience* const audience = handle_.audience();
     if (facts().database->free_bytes) {
-      ASSIGN_OR_RETURN(const postgres::Value data,
-                       server().admin()->QueryValue("SHOW data_directory"));
-      RETURN_IF_ERROR(CheckFreeSpace(postgres::Text(data), {.bytes = facts().database->bytes})
+      ASSIGN_OR_RETURN(const auto data, postgres::ShowSetting(server().admin(), "data_directory"));
+      RETURN_IF_ERROR(CheckFreeSpace(data, {.bytes = facts().database->bytes})
                           .WithHint(Msg("enlarge that disk")));
     }
     audience->Note(Msg("The rehearsal restores the database {}.", {state_.database}));

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/leftovers/rehearsal_database.h"
 
+#include <algorithm>
+
 #include "tools/common/postgres/connection.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/office/rebuild/database_builder.h"
 
 namespace kembar::office {
@@ -42,13 +45,11 @@ Status CloseDatabase(const TargetServer& server, const std::string& name, std::v
         inside->Execute("ROLLBACK PREPARED " + postgres::QuoteLiteral(postgres::Text(row[0]))));
   }
   RETURN_IF_ERROR(admin->Execute(AllowConnectionsSql(name, false)));
-  ASSIGN_OR_RETURN(
-      const postgres::Value in_use,
-      admin->QueryValue(
-          "SELECT bool_or(backend_type = 'client backend' AND application_name !~ '^kembar'), "
-          "count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = $1",
-          {name}));
-  if (in_use == "t")
+  ASSIGN_OR_RETURN(const auto ended, postgres::EndSessions(admin, [&name](const auto& session) {
+                     return session.database == name;
+                   }));
+  if (std::ranges::any_of(ended,
+                          [](const auto& one) { return one.is_client && !SeemsOwn(one, {}); }))
     notes->push_back(
         Msg("A program was still using the rehearsal's database. Stop SPSE on this server."));
   return {};

@@ -10,6 +10,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "replicator/health/alarms/place_alarms.h"
 #include "replicator/health/conditions/condition_table.h"
 #include "replicator/health/evidence/reports.h"
@@ -17,6 +18,7 @@
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
 #include "tools/common/history/captured.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/evidence.h"
 #include "tools/office/site/local_postgres.h"
@@ -98,16 +100,16 @@ Status ExamineLocalDatabase(history::LogReader* log, const std::set<TableName>& 
                             const std::string& agent_name, DatabaseInUse* one) {
   ASSIGN_OR_RETURN(const auto connection, ConnectToLocal(one->database));
   RETURN_IF_ERROR(connection->Execute("SET statement_timeout = '10s'"));
-  ASSIGN_OR_RETURN(
-      const postgres::Rows sessions,
-      connection->Query(
-          "SELECT count(*), string_agg(DISTINCT usename::text, ', ')"
-          " FROM pg_catalog.pg_stat_activity WHERE datname = current_database()"
-          " AND backend_type = 'client backend' AND usename <> 'kembar'"
-          " AND application_name !~ '^kembar' AND strpos(application_name, $1 || '-') <> 1",
-          {agent_name}));
-  one->sessions = postgres::Number(sessions.at(0)[0]);
-  one->roles = postgres::Text(sessions[0][1]);
+  ASSIGN_OR_RETURN(const auto sessions, postgres::ReadSessions(connection.get()));
+  std::set<std::string> roles;
+  for (const postgres::Session& session : sessions) {
+    if (session.database != one->database.name || !session.is_client ||
+        SeemsOwn(session, {.agent = agent_name}))
+      continue;
+    ++one->sessions;
+    roles.insert(session.role);
+  }
+  one->roles = Join({roles.begin(), roles.end()}, ", ");
   if (one->is_recorded) return {};
   ASSIGN_OR_RETURN(const postgres::Rows tables,
                    connection->Query("SELECT schemaname, tablename FROM pg_catalog.pg_tables"

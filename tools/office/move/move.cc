@@ -9,7 +9,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/files.h"
-#include "tools/common/postgres/slots.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/target/confirm_place.h"
 #include "tools/common/target/handover.h"
 #include "tools/common/target/uploads_mark.h"
@@ -77,8 +77,8 @@ Status DropOldSlot(const MovePlan& plan, MoveOutcome* outcome) {
   // The restart of PostgreSQL may have closed the connection of the plan.
   const common::PostgresConfig& old = *plan.file.config.postgres;
   ASSIGN_OR_RETURN(const auto server, ConnectToAgentsServer(old.dsn, "postgres"));
-  ASSIGN_OR_RETURN(const bool dropped,
-                   postgres::DropSlot(server.get(), old.slot, {.wait = plan.handle.timeout()}));
+  ASSIGN_OR_RETURN(const bool dropped, postgres::DropSlot(server.get(), old.slot, {old.slot},
+                                                          {.wait = plan.handle.timeout()}));
   if (dropped) outcome->dropped_slot = old.slot;
   return {};
 }

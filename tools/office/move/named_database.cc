@@ -14,6 +14,7 @@
 #include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/login_errors.h"
+#include "tools/common/postgres/server_state.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/common/target/capture_objects.h"
 #include "tools/common/target/identity.h"
@@ -212,9 +213,8 @@ Result<DatabaseIdentity> IdentifyDatabase(history::LogReader* log,
 
 Result<Msg> CommandToUnblockCommits(const common::PostgresConfig& config,
                                     postgres::Connection* server) {
-  ASSIGN_OR_RETURN(const postgres::Value names,
-                   server->QueryValue("SHOW synchronous_standby_names"));
-  if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return Msg();
+  ASSIGN_OR_RETURN(const auto names, postgres::ShowSetting(server, "synchronous_standby_names"));
+  if (!postgres::NamesStandby(names, config.application_name)) return Msg();
   return postgres::UnblockCommitsHint(server->where());
 }
 
@@ -241,12 +241,10 @@ Result<OldDatabase> InspectOldDatabase(const common::PostgresConfig& old,
       found.server->QueryValue("SELECT 1 FROM pg_database WHERE datname = $1", {name}));
   found.exists = exists.has_value();
   // A database that was renamed has kept its slot, and the agent goes on with it.
-  ASSIGN_OR_RETURN(
-      const postgres::Value owner,
-      found.server->QueryValue("SELECT database FROM pg_replication_slots WHERE slot_name = $1",
-                               {old.slot}));
+  ASSIGN_OR_RETURN(const auto slot, postgres::FindSlot(found.server.get(), old.slot));
   ASSIGN_OR_RETURN(const postgres::Value new_name, named->QueryValue("SELECT current_database()"));
-  found.is_same = old_start == new_start && new_name == owner.value_or(name);
+  found.is_same = old_start == new_start &&
+                  new_name == (slot && !slot->database.empty() ? slot->database : name);
   return found;
 }
 

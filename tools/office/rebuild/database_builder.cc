@@ -9,6 +9,7 @@
 
 #include "replicator/base/bytes.h"
 #include "tools/common/postgres/locale.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/office/rebuild/extensions.h"
 #include "tools/restore/rows/standby.h"
 
@@ -72,8 +73,8 @@ Result<bool> IsHalfBuilt(const TargetServer& server, const std::string& database
 }
 
 Status DatabaseBuilder::EndWorkerSessions() const {
-  return server_->admin()->Execute(
-      "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1", {work_});
+  const auto is_worker = [this](const postgres::Session& session) { return session.role == work_; };
+  return postgres::EndSessions(server_->admin(), is_worker).status();
 }
 
 Status DatabaseBuilder::Begin(const std::function<Status()>& before_commit) {

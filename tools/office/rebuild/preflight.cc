@@ -14,6 +14,7 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/office_zone.h"
 #include "tools/common/postgres/catalog.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/folder.h"
@@ -88,30 +89,31 @@ Result<std::string> InspectSettings(const TargetServer& server, DatabaseFacts* f
                   Msg("{} is a standby, or its role is no superuser", {admin->where()}),
                   Msg("name a primary server and its superuser with --dsn"));
   }
-  ASSIGN_OR_RETURN(
-      const postgres::Rows rows,
-      admin->Query(
-          "SELECT (pg_control_system()).system_identifier, current_setting('wal_level') ="
-          " 'logical' AND current_setting('max_replication_slots')::int - (SELECT count(*)"
-          " FROM pg_replication_slots WHERE slot_name !~ '^kembar') >= 2 AND"
-          " current_setting('max_wal_senders')::int >= 2, current_setting('data_directory')"));
-  const std::vector<postgres::Value>& row = rows.at(0);
+  ASSIGN_OR_RETURN(postgres::Settings settings, postgres::ReadSettings(admin));
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(admin));
+  const auto slots_of_others =
+      std::ranges::count_if(slots, [](const auto& slot) { return !SeemsOwn(slot, {}); });
   ASSIGN_OR_RETURN(facts->blocking_settings, restore::FindBlockingSettings(admin));
   facts->version = admin->server_version();
-  facts->can_be_recorded = row[1] == "t";
+  facts->can_be_recorded = settings["wal_level"].value == "logical" &&
+                           NumberOf(settings, "max_wal_senders") >= 2 &&
+                           NumberOf(settings, "max_replication_slots") - slots_of_others >= 2;
   // The server may be on another machine.
+  const std::string& data_dir = settings["data_directory"].value;
   std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(postgres::Text(row[2]), error);
-  if (struct stat disk{}; !error && ::stat(postgres::Text(row[2]).c_str(), &disk) == 0) {
+  const std::filesystem::space_info space = std::filesystem::space(data_dir, error);
+  if (struct stat disk{}; !error && ::stat(data_dir.c_str(), &disk) == 0) {
     facts->free_bytes = space.available;
     facts->device = disk.st_dev;
   }
   if (server.local()) {
-    ASSIGN_OR_RETURN(const auto settings, server.PlanSettings());
-    facts->can_be_recorded = !settings.second.restart;
-    facts->can_be_restarted = !settings.first.service.empty();
+    ASSIGN_OR_RETURN(const auto planned, server.PlanSettings());
+    facts->can_be_recorded = !planned.second.restart;
+    facts->can_be_restarted = !planned.first.service.empty();
   }
-  return postgres::Text(row[0]);
+  ASSIGN_OR_RETURN(const postgres::Value system,
+                   admin->QueryValue("SELECT (pg_control_system()).system_identifier"));
+  return postgres::Text(system);
 }
 
 Status InspectContents(const common::TakeoverOptions& options, Preflight* preflight) {
@@ -202,13 +204,10 @@ Status InspectServer(history::LogReader* log, const TakeoverSetting& setting, bo
                    server.admin()->QueryValue(
                        "SELECT count(*) FROM pg_prepared_xacts WHERE database = $1", {facts.name}));
   facts.prepared = postgres::Number(prepared);
-  ASSIGN_OR_RETURN(const postgres::Value sessions,
-                   server.admin()->QueryValue(
-                       "SELECT count(*) FROM pg_stat_activity WHERE datname = $1 AND backend_type ="
-                       " 'client backend' AND usename <> 'kembar' AND application_name !~ '^kembar'"
-                       " AND application_name !~ '-(agent|copy|publish|snapshot|guard|watch)$'",
-                       {facts.name}));
-  facts.sessions = postgres::Number(sessions);
+  ASSIGN_OR_RETURN(const auto sessions, postgres::ReadSessions(server.admin()));
+  facts.sessions = static_cast<uint64_t>(std::ranges::count_if(sessions, [&](const auto& one) {
+    return one.database == facts.name && one.is_client && !SeemsOwn(one, {});
+  }));
   return {};
 }
 

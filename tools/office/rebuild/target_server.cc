@@ -13,9 +13,11 @@
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/postgres/dsn.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/target/database.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/site_files.h"
+#include "tools/office/site/wal_use.h"
 
 namespace kembar::office {
 namespace {
@@ -107,8 +109,8 @@ Result<std::string> TargetServer::FindLoginDsn(const std::string& role, const st
     if (postgres::Connection::Open({loopback}).ok()) return loopback;
   }
   if (!local()) return refused;
-  ASSIGN_OR_RETURN(const postgres::Value file, admin_->QueryValue("SHOW hba_file"));
-  RETURN_IF_ERROR(AddHbaLine(postgres::Text(file), "local all " + QuoteIdent(role) + " md5"));
+  ASSIGN_OR_RETURN(const std::string file, postgres::ShowSetting(admin(), "hba_file"));
+  RETURN_IF_ERROR(AddHbaLine(file, "local all " + QuoteIdent(role) + " md5"));
   RETURN_IF_ERROR(admin_->Execute("SELECT pg_reload_conf()"));
   const client::Deadline deadline = client::Deadline::After(kReloadWait);
   for (client::Backoff backoff; !refused.ok() && backoff.Wait(deadline);) {
@@ -138,13 +140,19 @@ Status TargetServer::CheckAgentRole() const {
 // The agent of another database may be stopped, so its slot counts, too.
 Result<bool> TargetServer::OthersNeedAgentPassword(const std::string& database) const {
   ASSIGN_OR_RETURN(
-      const postgres::Value needed,
-      admin_->QueryValue(
-          "SELECT 1 FROM pg_authid WHERE rolname = $1 AND rolpassword IS NOT NULL AND (EXISTS"
-          " (SELECT FROM pg_stat_activity WHERE usename = $1 AND datname <> $2) OR EXISTS (SELECT"
-          " FROM pg_replication_slots WHERE slot_name ~ '^kembar' AND database <> $2))",
-          {kServiceUserName, database}));
-  return needed.has_value();
+      const postgres::Value has_password,
+      admin_->QueryValue("SELECT 1 FROM pg_authid WHERE rolname = $1 AND rolpassword IS NOT NULL",
+                         {kServiceUserName}));
+  if (!has_password) return false;
+  ASSIGN_OR_RETURN(const auto sessions, postgres::ReadSessions(admin()));
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(admin()));
+  const auto is_elsewhere = [&](const auto& one) {
+    return !one.database.empty() && one.database != database;
+  };
+  return std::ranges::any_of(
+             sessions, [&](const auto& one) { return is_elsewhere(one) && IsOwn(one, {}); }) ||
+         std::ranges::any_of(
+             slots, [&](const auto& one) { return is_elsewhere(one) && SeemsOwn(one, {}); });
 }
 
 std::string TargetServer::AgentDsn(const std::string& database) const {
@@ -284,23 +292,28 @@ Status TargetServer::AdmitAgent(const std::string& database, client::Audience* a
   return plan.rights.empty() ? Status() : connection->Execute(absl::StrJoin(plan.rights, "; "));
 }
 
-Result<bool> TargetServer::Rename(const std::string& database, const std::string& name,
-                                  const std::string& aside) const {
+// The slots go before the names change, so a run that is interrupted finds them again.
+Status TargetServer::Rename(const std::string& database, const std::string& name,
+                            const std::string& aside,
+                            const std::optional<common::PostgresConfig>& agent) const {
+  postgres::OwnNames own;
+  if (agent) own = {agent->slot, agent->application_name, postgres::KeywordsOf(agent->dsn)["user"]};
+  // No database can be renamed while it has a sender. SPSE's sessions are the operator's to end.
+  const auto must_end = [&](const postgres::Session& one) {
+    return one.database == database ||
+           (one.database == name && (one.is_sender || IsOwn(one, own) || IsOwn(one, {})));
+  };
   ASSIGN_OR_RETURN(const bool taken, Has(name));
   const auto rename = [](const std::string& from, const std::string& to) {
     return "ALTER DATABASE " + QuoteIdent(from) + " RENAME TO " + QuoteIdent(to) + ";";
   };
   const auto attempt = [&]() -> Status {
     // A standby or an old agent connects again and again.
-    RETURN_IF_ERROR(admin_->Execute(
-        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1 OR datname = $2"
-        " AND (usename = 'kembar' OR backend_type = 'walsender' OR application_name ~ '-agent$')",
-        {database, name}));
-    if (taken) {
-      RETURN_IF_ERROR(
-          admin_->Execute("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
-                          " WHERE database = $1 AND slot_name ~ '^kembar' AND NOT temporary",
-                          {name}));
+    RETURN_IF_ERROR(postgres::EndSessions(admin(), must_end).status());
+    ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(admin()));
+    for (const postgres::Slot& slot : slots) {
+      if (taken && slot.database == name && !slot.temporary)
+        RETURN_IF_ERROR(DropSlot(admin(), slot, own, {.wait = {}}).status());
     }
     // The statements of one text are one transaction.
     return admin_->Execute((taken ? rename(name, aside) : "") + rename(database, name));
@@ -310,8 +323,17 @@ Result<bool> TargetServer::Rename(const std::string& database, const std::string
   Status renamed = attempt();
   for (client::Backoff backoff; renamed.code() == Code::kUnavailable && backoff.Wait(deadline);)
     renamed = attempt();
-  RETURN_IF_ERROR(renamed.WithHint(Msg("stop SPSE on this server, and type the command again")));
-  return taken;
+  return renamed.WithHint(Msg("stop SPSE on this server, and type the command again"));
+}
+
+Result<std::vector<Msg>> TargetServer::RemarksOnSlots(const std::string& aside) const {
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(admin()));
+  std::vector<Msg> remarks;
+  for (const postgres::Slot& slot : slots) {
+    if (slot.database == aside && !slot.active() && SeemsOwn(slot, {}, /*beside_canary=*/true))
+      remarks.push_back(WhatSlotKeeps({slot.name, slot.retained_bytes()}, admin_->where()));
+  }
+  return remarks;
 }
 
 }  // namespace kembar::office

@@ -11,8 +11,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tools/common/client/audience.h"
+#include "tools/common/settings/agent_config.h"
 #include "tools/common/target/signs.h"
 #include "tools/office/rebuild/roles.h"
 #include "tools/office/site/postgres_plan.h"
@@ -33,7 +35,7 @@ class TargetServer {
   postgres::Connection* admin() const { return admin_.get(); }
   Result<std::unique_ptr<postgres::Connection>> Connect(const std::string& database) const;
 
-  // Finds a way for this role into the database, and returns its DSN. On a local server, it adds a
+  // Returns a DSN with which this role can enter the database. On a local server, it adds a
   // line to pg_hba.conf if nothing else works.
   Result<std::string> FindLoginDsn(const std::string& role, const std::string& password,
                                    const std::string& database) const;
@@ -78,9 +80,11 @@ class TargetServer {
   Status AdmitAgent(const std::string& database, client::Audience* audience) const;
 
   // Gives `database` the name `name`. A database that has this name gets the name `aside`, and
-  // loses Kembar's replication slots. Returns whether there was one.
-  Result<bool> Rename(const std::string& database, const std::string& name,
-                      const std::string& aside) const;
+  // loses Kembar's replication slots. `agent` is what this server's agent.toml records.
+  Status Rename(const std::string& database, const std::string& name, const std::string& aside,
+                const std::optional<common::PostgresConfig>& agent) const;
+  // Names the inactive slots that have stayed with that database, and that may be an agent's.
+  Result<std::vector<Msg>> RemarksOnSlots(const std::string& aside) const;
 
  private:
   Status Reconnect();

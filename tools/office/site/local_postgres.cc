@@ -24,6 +24,7 @@
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/postgres/dsn.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/office/site/site_files.h"
 
 namespace kembar::office {
@@ -62,8 +63,7 @@ std::string ServiceOfServer(const std::string& data_dir) {
 }
 
 Status ReadMachineFacts(postgres::Connection* connection, PostgresFacts* facts) {
-  ASSIGN_OR_RETURN(const postgres::Value setting, connection->QueryValue("SHOW data_directory"));
-  const std::string& data_dir = postgres::Text(setting);
+  ASSIGN_OR_RETURN(const std::string data_dir, postgres::ShowSetting(connection, "data_directory"));
   facts->machine_read = true;
   facts->service = ServiceOfServer(data_dir);
   std::error_code error;
@@ -154,20 +154,22 @@ Result<std::string> NoteOfPlan(postgres::Connection* connection, const PostgresF
                                const PostgresPlan& plan) {
   ASSIGN_OR_RETURN(const ProtectNote before, ReadProtectNote(connection));
   ProtectNote note = before;
-  ASSIGN_OR_RETURN(const postgres::Rows role,
-                   connection->Query("SELECT rolcanlogin, rolreplication, EXISTS (SELECT FROM "
-                                     "pg_replication_slots WHERE slot_name ~ '^kembar_')"
-                                     " OR to_regnamespace('kembar') IS NOT NULL OR EXISTS (SELECT "
-                                     "FROM pg_publication WHERE pubname = 'kembar')"
-                                     " FROM pg_roles WHERE rolname = 'kembar'"));
-  if (role.empty()) {
+  ASSIGN_OR_RETURN(const auto role, postgres::FindRole(connection, kServiceUserName));
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(connection));
+  ASSIGN_OR_RETURN(
+      const postgres::Value objects,
+      connection->QueryValue("SELECT 1 WHERE to_regnamespace('kembar') IS NOT NULL OR "
+                             "EXISTS (SELECT FROM pg_publication WHERE pubname = 'kembar')"));
+  const bool had_agent =
+      objects || std::ranges::any_of(slots, [](const auto& one) { return SeemsOwn(one, {}); });
+  if (!role) {
     note.role = ProtectNote::Role::kMade;
-  } else if (role[0][2] == "f" && note == ProtectNote{.own_comment = note.own_comment}) {
+  } else if (!had_agent && note == ProtectNote{.own_comment = note.own_comment}) {
     note.role = ProtectNote::Role::kFound;
   }
-  if (!role.empty() && !facts.role_replicates) {
-    if (role[0][0] == "f") note.attributes.insert("LOGIN");
-    if (role[0][1] == "f") note.attributes.insert("REPLICATION");
+  if (role && !facts.role_replicates) {
+    if (!role->logs_in) note.attributes.insert("LOGIN");
+    if (!role->replicates) note.attributes.insert("REPLICATION");
   }
   note.memberships.insert(facts.roles_lacking.begin(), facts.roles_lacking.end());
   if (!facts.role_creates) {

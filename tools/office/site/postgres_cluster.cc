@@ -13,6 +13,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/conditions/causes.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/office/site/installed_cluster.h"
 #include "tools/office/site/log_evidence.h"
 
@@ -23,7 +24,7 @@ namespace {
 std::string SettingThatSlotNeeds(const InstalledCluster& cluster) {
   const auto slots = EntriesOfDirectory(cluster.data_dir / "pg_replslot");
   const auto is_ours = [](const auto& slot) {
-    return slot.filename().string().starts_with("kembar");
+    return SeemsOwn(postgres::Slot{slot.filename().string()}, {});
   };
   if (!cluster.settings.complete || std::ranges::none_of(slots, is_ours)) return {};
   if (!absl::EqualsIgnoreCase(cluster.settings.Get("wal_level", ""), "logical"))

@@ -1,30 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/postgres_obstacles.h"
 
+#include <algorithm>
 #include <array>
+#include <map>
+#include <set>
 
 #include "replicator/base/cause.h"
+#include "replicator/base/join.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/conditions/condition_table.h"
 #include "tools/common/postgres/login_errors.h"
+#include "tools/common/postgres/ownership.h"
+#include "tools/common/sql/sql.h"
 #include "tools/office/site/postgres_cluster.h"
 
 namespace kembar::office {
 namespace {
 
-// `s` describes each session for a person. It has no statement, because that may hold a bid.
-constexpr char kWithSessions[] = R"sql(
+// $1: the pids of Kembar's sessions. $2: the transaction that keeps its slot from releasing WAL.
+// $3: its publication. $4: its database. A prepared transaction has no pid, and pg_blocking_pids
+// calls it 0. No statement is shown, because that may hold a bid.
+constexpr char kListBlockers[] = R"sql(
   WITH RECURSIVE s AS (
     SELECT *, concat_ws(', ', nullif(application_name, ''), usename, host(client_addr)) AS who
-    FROM pg_stat_activity WHERE pid <> pg_backend_pid()))sql";
-
-// $1: the agent's name. $2: its slot. $3: its publication. $4: the WAL at which it warns. $5: its
-// database. A prepared transaction has no pid, and pg_blocking_pids calls it 0.
-constexpr char kListBlockers[] = R"sql(
-  , l AS (SELECT *, concat_ws(' ', locktype, database, relation, page, tuple, virtualxid,
+    FROM pg_stat_activity WHERE pid <> pg_backend_pid()),
+  l AS (SELECT *, concat_ws(' ', locktype, database, relation, page, tuple, virtualxid,
                               transactionid, classid, objid) AS object FROM pg_locks),
-  ours AS (SELECT pid FROM s WHERE strpos(application_name || '-', left($1 || '-', 63)) = 1
-           OR application_name ~ '^kembar'),
+  ours AS (SELECT unnest($1::int[]) AS pid),
   chain (pid) AS (SELECT pid FROM ours
                   UNION SELECT b FROM chain, unnest(pg_blocking_pids(pid)) b),
   held AS (SELECT * FROM l h WHERE granted AND (
@@ -32,17 +35,15 @@ constexpr char kListBlockers[] = R"sql(
     EXISTS (SELECT FROM l w JOIN chain USING (pid) WHERE NOT w.granted AND w.object = h.object
             AND coalesce(h.pid, 0) = ANY (pg_blocking_pids(w.pid)))
     -- The agent soon gives up waiting for a table, so these count even if nobody waits now.
-    OR database IN (0, (SELECT oid FROM pg_database WHERE datname = $5)) AND (
+    OR database IN (0, (SELECT oid FROM pg_database WHERE datname = $4)) AND (
       relation = to_regclass('kembar.canary') AND mode <> 'AccessShareLock'
       OR mode = 'AccessExclusiveLock' AND (relation < 16384 OR relation IN (
         SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid
         WHERE pubname = $3)))
-    -- It keeps the slot from releasing WAL.
-    OR transactionid = (SELECT catalog_xmin FROM pg_replication_slots WHERE slot_name = $2
-                        AND pg_wal_lsn_diff(confirmed_flush_lsn, restart_lsn) > $4::numeric)))
+    OR transactionid = $2::xid))
   SELECT s.pid, concat_ws(', ', who, state), p.gid, p.database,
     extract(epoch FROM now() - coalesce(xact_start, prepared))::bigint,
-    min(CASE WHEN $5 = current_database() OR relation < 16384 THEN relation::regclass::text END)
+    min(CASE WHEN $4 = current_database() OR relation < 16384 THEN relation::regclass::text END)
   FROM held h LEFT JOIN s USING (pid) LEFT JOIN pg_prepared_xacts p ON h.pid IS NULL
     AND p.transaction IN (SELECT transactionid FROM l
                           WHERE virtualtransaction = h.virtualtransaction)
@@ -50,6 +51,13 @@ constexpr char kListBlockers[] = R"sql(
     OR backend_type = 'client backend' AND s.pid NOT IN (TABLE ours)
     AND wait_event IS DISTINCT FROM 'SyncRep' AND wait_event_type IS DISTINCT FROM 'Lock')
   GROUP BY 1, 2, 3, 4, 5 ORDER BY 5 DESC LIMIT 3)sql";
+
+// Describes a session for a person, as kListBlockers does.
+std::string WhoIs(const postgres::Session& session) {
+  std::vector<std::string> parts = {session.name, session.role, session.address};
+  std::erase(parts, "");
+  return Join(parts, ", ");
+}
 
 class ObstacleSearch {
  public:
@@ -78,12 +86,21 @@ class ObstacleSearch {
   template <size_t kColumns, class Row = std::array<std::string, kColumns>>
   Result<std::vector<Row>> Ask(const std::string& sql,
                                const std::vector<postgres::ValueView>& values = {}) {
-    ASSIGN_OR_RETURN(const postgres::Rows rows, connection_->Query(kWithSessions + sql, values));
+    ASSIGN_OR_RETURN(const postgres::Rows rows, connection_->Query(sql, values));
     std::vector<Row> texts(rows.size());
     for (size_t i = 0; i < rows.size(); ++i) {
       for (size_t c = 0; c < kColumns; ++c) texts[i][c] = postgres::Text(rows[i].at(c));
     }
     return texts;
+  }
+
+  // Returns the sessions that `wanted` accepts, without this one.
+  template <class Wanted>
+  Result<std::vector<postgres::Session>> Sessions(const Wanted& wanted) {
+    ASSIGN_OR_RETURN(std::vector<postgres::Session> sessions, postgres::ReadSessions(connection_));
+    std::erase_if(sessions,
+                  [&](const postgres::Session& one) { return one.is_self || !wanted(one); });
+    return sessions;
   }
 
   void Add(const Msg& what, std::vector<NextStep> steps) {
@@ -152,8 +169,11 @@ class ObstacleSearch {
     constexpr char kQuery[] = R"sql(
       SELECT datallowconn, datconnlimit FROM pg_database d
       WHERE datname = $1 AND (NOT datallowconn
-        OR datconnlimit BETWEEN 0 AND (SELECT count(*) + 1 FROM s WHERE datid = d.oid)))sql";
-    ASSIGN_OR_RETURN(const auto rows, Ask<2>(kQuery, {agent_.database}));
+        OR datconnlimit BETWEEN 0 AND $2::int + 1))sql";
+    ASSIGN_OR_RETURN(const auto sessions,
+                     Sessions([&](const auto& one) { return one.database == agent_.database; }));
+    ASSIGN_OR_RETURN(const auto rows,
+                     Ask<2>(kQuery, {agent_.database, std::to_string(sessions.size())}));
     if (rows.empty()) return {};
     const auto& [allows, limit] = rows.front();
     const std::string alter = "ALTER DATABASE " + postgres::QuoteIdent(agent_.database);
@@ -171,20 +191,19 @@ class ObstacleSearch {
   }
 
   Status FindRoleLimits() {
-    constexpr char kQuery[] = R"sql(
-      SELECT CASE WHEN NOT rolsuper AND rolconnlimit BETWEEN 1 AND
-          (SELECT greatest(count(*) + 1, 3) FROM s WHERE usesysid = r.oid) THEN rolconnlimit END,
-        rolvaliduntil < now()
-      FROM pg_roles r WHERE rolname = $1)sql";
-    ASSIGN_OR_RETURN(const auto rows, Ask<2>(kQuery, {agent_.role}));
-    if (rows.empty()) return {};
-    const auto& [low_limit, expired] = rows.front();
+    ASSIGN_OR_RETURN(const auto role, postgres::FindRole(connection_, agent_.role));
+    if (!role) return {};
+    ASSIGN_OR_RETURN(const auto sessions,
+                     Sessions([&](const auto& one) { return one.role == agent_.role; }));
+    const int64_t limit = role->connection_limit;
     const std::string alter = "ALTER ROLE " + postgres::RoleWord(agent_.role);
-    if (!low_limit.empty()) {
-      Add(Msg("role {} has a connection limit of {}, which is too low", {agent_.role, low_limit}),
+    if (!role->is_superuser && limit > 0 &&
+        limit <= std::max<int64_t>(std::ssize(sessions) + 1, 3)) {
+      Add(Msg("role {} has a connection limit of {}, which is too low",
+              {agent_.role, std::to_string(limit)}),
           {Sql({}, Msg("remove the limit"), {alter + " CONNECTION LIMIT -1"})});
     }
-    if (expired == "t" && agent_.login.cause() == Cause::kPasswordWanted) {
+    if (role->expired && agent_.login.cause() == Cause::kPasswordWanted) {
       Add(Msg("the password of role {} has expired", {agent_.role}),
           {Sql({}, Msg("remove the limit"), {alter + " VALID UNTIL 'infinity'"})});
     }
@@ -192,41 +211,44 @@ class ObstacleSearch {
   }
 
   Status FindConnectionUsers() {
-    constexpr char kQuery[] = R"sql(
-      , c AS (SELECT * FROM s WHERE backend_type = 'client backend')
-      SELECT current_setting('max_connections'), count(*), who,
-        count(*) FILTER (WHERE state = 'idle'),
-        format('usename = %L AND application_name = %L AND client_addr %s', usename,
-          application_name, coalesce('= ' || quote_literal(host(client_addr)), 'IS NULL'))
-      FROM c WHERE usename <> $1
-        AND (SELECT count(*) + 1 FROM c) >= current_setting('max_connections')::int
-          - (SELECT sum(setting::int) FROM pg_settings WHERE name ~ 'reserved_connections$')
-      GROUP BY 3, 5 ORDER BY 2 DESC LIMIT 1)sql";
-    ASSIGN_OR_RETURN(const auto rows, Ask<5>(kQuery, {agent_.role}));
-    for (const auto& [limit, used, who, idle, is_client] : rows) {
-      Add(Msg("PostgreSQL's connections are used up (max_connections is {}). One client ({}) has "
-              "{}, of which {} are idle",
-              {limit, who, used, idle}),
-          {Sql(kAdministratorAgrees,
-               idle == "0" ? Msg("stop that program, and end its sessions, which discards their "
-                                 "uncommitted changes")
-                           : Msg("end the idle sessions of that client"),
-               {"SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE " + is_client +
-                (idle == "0" ? " AND pid <> pg_backend_pid()" : " AND state = 'idle'")}),
-           Raise("max_connections", limit, /*by_protect=*/false)});
+    ASSIGN_OR_RETURN(postgres::Settings settings, postgres::ReadSettings(connection_));
+    ASSIGN_OR_RETURN(const auto clients, Sessions([](const auto& one) { return one.is_client; }));
+    if (std::ssize(clients) + 1 < UnreservedConnections(settings)) return {};
+    std::map<std::string, std::vector<postgres::Session>> by_condition;
+    for (const postgres::Session& one : clients) {
+      if (one.role == agent_.role) continue;
+      by_condition["usename = " + postgres::QuoteLiteral(one.role) + " AND application_name = " +
+                   postgres::QuoteLiteral(one.name) + " AND client_addr " +
+                   (one.address.empty() ? "IS NULL" : "= " + postgres::QuoteLiteral(one.address))]
+          .push_back(one);
     }
+    if (by_condition.empty()) return {};
+    const auto& [is_client, used] = *std::ranges::max_element(
+        by_condition, {}, [](const auto& one) { return one.second.size(); });
+    const auto idle = std::ranges::count_if(used, &postgres::Session::is_idle);
+    const std::string& limit = settings["max_connections"].value;
+    Add(Msg("PostgreSQL's connections are used up (max_connections is {}). One client ({}) has "
+            "{}, of which {} are idle",
+            {limit, WhoIs(used.front()), std::to_string(used.size()), std::to_string(idle)}),
+        {Sql(kAdministratorAgrees,
+             idle == 0 ? Msg("stop that program, and end its sessions, which discards their "
+                             "uncommitted changes")
+                       : Msg("end the idle sessions of that client"),
+             {"SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE " + is_client +
+              (idle == 0 ? " AND pid <> pg_backend_pid()" : " AND state = 'idle'")}),
+         Raise("max_connections", limit, /*by_protect=*/false)});
     return {};
   }
 
   Status FindSlotHolder() {
-    constexpr char kQuery[] = R"sql(
-      SELECT pid, who FROM pg_replication_slots JOIN s ON pid = active_pid
-      WHERE slot_name = $1 AND strpos(application_name, left($2, 63)) <> 1)sql";
-    ASSIGN_OR_RETURN(const auto rows,
-                     Ask<2>(kQuery, {agent_.config.slot, agent_.config.application_name}));
-    for (const auto& [pid, who] : rows) {
+    ASSIGN_OR_RETURN(const auto slot, postgres::FindSlot(connection_, own_.slot));
+    ASSIGN_OR_RETURN(const auto holders, Sessions([&](const auto& one) {
+                       return slot && one.pid == slot->holder && !IsOwn(one, own_);
+                     }));
+    for (const postgres::Session& holder : holders) {
+      const std::string pid = std::to_string(holder.pid);
       Add(Msg("Kembar's replication slot {} is held by session {} ({})",
-              {agent_.config.slot, pid, who}),
+              {own_.slot, pid, WhoIs(holder)}),
           {EndSession({}, Msg("stop that program, and end its session"), pid)});
     }
     return {};
@@ -234,51 +256,53 @@ class ObstacleSearch {
 
   // The agent needs a second WAL sender and a second slot during a sync.
   Status FindWalSenders() {
-    constexpr char kQuery[] = R"sql(
-      SELECT current_setting('max_wal_senders'), count(*), string_agg(DISTINCT who, '; '),
-        (array_agg(pid ORDER BY backend_start DESC))[1],
-        (array_agg(who ORDER BY backend_start DESC))[1], bool_and(usename <> $1)
-      FROM s WHERE backend_type = 'walsender'
-        AND strpos(application_name, left($2, 63)) <> 1
-      HAVING count(*) >= greatest(current_setting('max_wal_senders')::int - 1, 1))sql";
-    ASSIGN_OR_RETURN(const auto rows,
-                     Ask<6>(kQuery, {agent_.role, agent_.config.application_name}));
-    for (const auto& [limit, used, users, newest_pid, newest, other_roles] : rows) {
-      Add(Msg("the setting max_wal_senders is {}, and other programs use {}: {}",
-              {limit, used, users}),
-          {EndSession(Msg("session {} ({}) is no longer needed", {newest_pid, newest}),
-                      Msg("stop that program, and end its session"), newest_pid),
-           Raise("max_wal_senders", limit, agent_.by_protect && other_roles == "t")});
-    }
+    ASSIGN_OR_RETURN(const auto limit, postgres::ShowSetting(connection_, "max_wal_senders"));
+    ASSIGN_OR_RETURN(const auto senders,
+                     Sessions([&](const auto& one) { return one.is_sender && !IsOwn(one, own_); }));
+    if (senders.empty() || senders.size() + 1 < postgres::Number(limit)) return {};
+    std::set<std::string> users;
+    for (const postgres::Session& sender : senders) users.insert(WhoIs(sender));
+    const bool other_roles = std::ranges::count(senders, own_.role, &postgres::Session::role) == 0;
+    const std::string newest = std::to_string(senders.front().pid);
+    Add(Msg("the setting max_wal_senders is {}, and other programs use {}: {}",
+            {limit, std::to_string(senders.size()), Join({users.begin(), users.end()}, "; ")}),
+        {EndSession(Msg("session {} ({}) is no longer needed", {newest, WhoIs(senders.front())}),
+                    Msg("stop that program, and end its session"), newest),
+         Raise("max_wal_senders", limit, agent_.by_protect && other_roles)});
     return {};
   }
 
   Status FindUnusedSlots() {
-    constexpr char kQuery[] = R"sql(
-      SELECT current_setting('max_replication_slots'), count(*),
-        string_agg(slot_name, ', ') FILTER (WHERE NOT active),
-        min(slot_name::text) FILTER (WHERE NOT active)
-      FROM pg_replication_slots WHERE slot_name !~ '^kembar_' AND strpos(slot_name, $1) <> 1
-      HAVING NOT bool_and(active)
-        AND count(*) >= current_setting('max_replication_slots')::int - 1)sql";
-    ASSIGN_OR_RETURN(const auto rows, Ask<4>(kQuery, {agent_.config.slot}));
-    for (const auto& [limit, used, inactive, first] : rows) {
-      Add(Msg("the setting max_replication_slots is {}, and other programs have {}. These slots "
-              "are inactive: {}",
-              {limit, used, inactive}),
-          {Sql(Msg("no standby or backup needs slot {} any more", {first}), Msg("drop it"),
-               {"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(first) + ")"}),
-           Raise("max_replication_slots", limit, agent_.by_protect)});
+    ASSIGN_OR_RETURN(const auto limit, postgres::ShowSetting(connection_, "max_replication_slots"));
+    ASSIGN_OR_RETURN(std::vector<postgres::Slot> slots, postgres::ReadSlots(connection_));
+    std::erase_if(slots, [&](const postgres::Slot& slot) { return SeemsOwn(slot, own_); });
+    std::vector<std::string> inactive;
+    for (const postgres::Slot& slot : slots) {
+      if (!slot.active()) inactive.push_back(slot.name);
     }
+    if (inactive.empty() || slots.size() + 1 < postgres::Number(limit)) return {};
+    Add(Msg("the setting max_replication_slots is {}, and other programs have {}. These slots "
+            "are inactive: {}",
+            {limit, std::to_string(slots.size()), Join(inactive, ", ")}),
+        {Sql(Msg("no standby or backup needs slot {} any more", {inactive.front()}), Msg("drop it"),
+             {postgres::DropSlotStatement(inactive.front())}),
+         Raise("max_replication_slots", limit, agent_.by_protect)});
     return {};
   }
 
   Status FindBlockers() {
-    const common::PostgresConfig& config = agent_.config;
-    const std::string wal_bytes = std::to_string(config.retained_wal_warn_bytes);
+    ASSIGN_OR_RETURN(const auto ours,
+                     Sessions([&](const auto& one) { return SeemsOwn(one, own_); }));
+    const std::string pids =
+        sql::CommaList(ours, [](const postgres::Session& one) { return std::to_string(one.pid); });
+    ASSIGN_OR_RETURN(const auto slot, postgres::FindSlot(connection_, own_.slot));
+    postgres::ValueView keeps_wal;
+    if (slot && slot->restart != 0 && !slot->catalog_xmin.empty() &&
+        slot->confirmed > slot->restart + agent_.config.retained_wal_warn_bytes)
+      keeps_wal = slot->catalog_xmin;
     ASSIGN_OR_RETURN(const auto rows,
-                     Ask<6>(kListBlockers, {config.application_name, config.slot,
-                                            config.publication, wal_bytes, agent_.database}));
+                     Ask<6>(kListBlockers, {"{" + pids + "}", keeps_wal, agent_.config.publication,
+                                            agent_.database}));
     for (const auto& [pid, session, gid, database, age_s, table] : rows) {
       const bool is_prepared = pid.empty();
       const std::string name = postgres::QuoteLiteral(gid);
@@ -298,14 +322,14 @@ class ObstacleSearch {
   // The agent overrides timeouts and read-only transactions, but only after it has logged in.
   Status FindLoginSettings() {
     constexpr char kQuery[] = R"sql(
-      SELECT (SELECT array_to_string(rolconfig, ', ') FROM pg_roles WHERE rolname = $1),
-        (pg_stat_file(current_setting('hba_file'))).modification > pg_conf_load_time(),
+      SELECT (pg_stat_file(current_setting('hba_file'))).modification > pg_conf_load_time(),
         (SELECT concat(current_setting('hba_file'), ':', line_number, ': ', error)
          FROM pg_hba_file_rules WHERE type IS NULL LIMIT 1))sql";
     const Cause cause = agent_.login.cause();
     if (agent_.login.ok() || !found_.empty()) return {};
-    ASSIGN_OR_RETURN(const auto rows, Ask<3>(kQuery, {agent_.role}));
-    const auto& [role_settings, hba_is_newer, hba_error] = rows.at(0);
+    ASSIGN_OR_RETURN(const auto rows, Ask<2>(kQuery));
+    ASSIGN_OR_RETURN(const auto role, postgres::FindRole(connection_, agent_.role));
+    const auto& [hba_is_newer, hba_error] = rows.at(0);
     const bool refused = cause == Cause::kLoginRefused || cause == Cause::kPasswordWanted;
     if (refused && !hba_error.empty()) {
       Add(Msg("PostgreSQL cannot load {}", {hba_error}),
@@ -313,9 +337,9 @@ class ObstacleSearch {
     } else if (refused && hba_is_newer == "t" && agent_.has_access) {
       Add(Msg("the file pg_hba.conf was changed, but has not been reloaded"),
           {Sql({}, Msg("reload PostgreSQL"), {"SELECT pg_reload_conf()"})});
-    } else if (cause == Cause::kNone && !role_settings.empty()) {
+    } else if (cause == Cause::kNone && role && !role->settings.empty()) {
       Add(Msg("role {} has settings that may make its login fail: {}",
-              {agent_.role, role_settings}),
+              {agent_.role, role->settings}),
           {Sql(Msg("SPSE does not use this role"), Msg("restore the default"),
                {"ALTER ROLE " + postgres::RoleWord(agent_.role) + " RESET ALL"})});
     }
@@ -324,6 +348,7 @@ class ObstacleSearch {
 
   postgres::Connection* const connection_;
   const ObstructedAgent& agent_;
+  const postgres::OwnNames own_{agent_.config.slot, agent_.config.application_name, agent_.role};
   std::vector<LocalFault> found_;
 };
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "tools/common/postgres/connection.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/office/site/postgres_plan.h"
 
 namespace kembar::office {
@@ -38,21 +38,22 @@ class UnprotectPlanner {
 
   // A slot of this database that is named as Kembar's, and that nobody reads, was left behind.
   void PlanSlots() {
-    for (const KembarTraces::Slot& slot : traces_.slots) {
-      const bool kembars = slot.logical && slot.name.starts_with("kembar_");
-      if (slot.here && (slot.name == traces_.slot || (kembars && !slot.active))) {
+    for (const postgres::Slot& slot : traces_.slots) {
+      const bool kembars = IsOwn(slot, {}), logical = !slot.database.empty();
+      if (slot.here && IsOwn(slot, {traces_.slot}) &&
+          (slot.name == traces_.slot || !slot.active())) {
         plan_.slots.push_back(slot.name);
         continue;
       }
       any_slot_ = slot.name;
-      if (slot.logical) logical_slot_ = slot.name;
-      if (slot.logical && slot.here) slot_here_ = slot.name;
+      if (logical) logical_slot_ = slot.name;
+      if (logical && slot.here) slot_here_ = slot.name;
       if (kembars) other_agent_ = slot.name;
       if (kembars && slot.here) other_agent_here_ = slot.name;
-      if (kembars && !slot.active) {
+      if (kembars && !slot.active()) {
         Keep("SLOT " + slot.name,
              Msg("it belongs to another database, and no guard of this server watches it any more"),
-             "SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(slot.name) + ")");
+             postgres::DropSlotStatement(slot.name));
       }
     }
   }
@@ -202,8 +203,7 @@ std::vector<Msg> ChangesOf(const UnprotectPlan& plan) {
   const auto add = [&changes](const std::vector<std::string>& statements) {
     for (const std::string& statement : statements) changes.push_back(Msg::Plain(statement + ";"));
   };
-  for (const std::string& slot : plan.slots)
-    add({"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(slot) + ")"});
+  for (const std::string& slot : plan.slots) add({postgres::DropSlotStatement(slot)});
   add(plan.objects);
   for (const std::string& line : plan.hba_lines)
     changes.push_back(Msg("This line leaves pg_hba.conf: {}", {line}));

@@ -12,18 +12,13 @@
 #include <vector>
 
 #include "replicator/base/status.h"
+#include "tools/common/postgres/server_state.h"
 #include "tools/office/site/protect_note.h"
 
 namespace kembar::office {
 
 // What Kembar may have left in a server, and who else is there.
 struct KembarTraces {
-  struct Slot {
-    std::string name;
-    bool logical = true;
-    bool here = true;  // it belongs to the agent's database
-    bool active = false;
-  };
   // A table with REPLICA IDENTITY FULL. The name is quoted.
   struct FullTable {
     std::string name;
@@ -39,8 +34,8 @@ struct KembarTraces {
   std::string database, slot, publication;  // as agent.toml names them
   bool superuser = true;                    // otherwise only the agent's own changes are seen
 
-  std::vector<Slot> slots = {};
-  bool other_senders = false;  // somebody replicates without a slot
+  std::vector<postgres::Slot> slots = {};  // `here`: it belongs to the agent's database
+  bool other_senders = false;              // somebody replicates without a slot
   bool has_publication = false;
   std::string other_publication = {};
   std::vector<FullTable> full_tables = {};

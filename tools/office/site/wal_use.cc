@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "node/config/config.h"
@@ -12,6 +13,7 @@
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/connection.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/office/site/installed_cluster.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/this_server.h"
@@ -29,15 +31,10 @@ Status AskWhatKeepsWal(const std::string& dsn, const std::string& own_slot, WalU
       last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver)sql"));
   wal->dir = postgres::Text(state.at(0)[0]) + "/pg_wal";
   wal->archiving_fails = postgres::Text(state.at(0)[1]) == "t";
-  ASSIGN_OR_RETURN(const postgres::Rows slots, server->Query(R"sql(
-    SELECT slot_name, greatest(0, pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery()
-      THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END, restart_lsn))::bigint, active
-    FROM pg_replication_slots ORDER BY 2 DESC)sql"));
-  for (const auto& row : slots) {
-    const std::string name = postgres::Text(row[0]);
-    wal->slots.push_back(
-        {name, postgres::Number(row[1]), name == own_slot, postgres::Text(row[2]) == "t"});
-  }
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(server.get()));
+  for (const postgres::Slot& slot : slots)
+    wal->slots.push_back({slot.name, slot.retained_bytes(), slot.name == own_slot, slot.active()});
+  std::ranges::stable_sort(wal->slots, std::greater(), &WalUse::Slot::bytes);
   return {};
 }
 
@@ -49,6 +46,8 @@ std::string SiteOnDisk(const std::string& id) {
   return disk.ok() && !id.empty() && disk->id == id ? node->name : "";
 }
 
+}  // namespace
+
 Msg WhatSlotKeeps(const WalUse::Slot& slot, const std::string& place) {
   const Msg bytes = BytesMsg(slot.bytes);
   if (slot.is_ours) {
@@ -59,15 +58,11 @@ Msg WhatSlotKeeps(const WalUse::Slot& slot, const std::string& place) {
     return Msg("The replication slot {} keeps {} of WAL, because its client is behind.",
                {slot.name, bytes});
   }
-  const std::string drop =
-      "SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(slot.name) + ")";
   return Msg(
       "The inactive replication slot {} keeps {} of WAL. If no standby or backup needs it "
       "any more, drop it: {}",
-      {slot.name, bytes, PsqlCommand(place, {drop}, false)});
+      {slot.name, bytes, PsqlCommand(place, {postgres::DropSlotStatement(slot.name)}, false)});
 }
-
-}  // namespace
 
 Result<std::optional<WalUse>> MeasureWalUse() {
   const std::optional<WalUse> none;

@@ -36,6 +36,8 @@ struct WalUse {
 // Unset: Kembar is not installed here, or this server has no PostgreSQL that can be found.
 Result<std::optional<WalUse>> MeasureWalUse();
 
+// `place` is as in postgres_command.h. Pure.
+Msg WhatSlotKeeps(const WalUse::Slot& slot, const std::string& place);
 // Sentences about what keeps the WAL, and what to do. Empty: nothing is wrong with it. Pure.
 std::vector<Msg> ExplainWalUse(const WalUse& wal);
 

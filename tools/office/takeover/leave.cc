@@ -17,7 +17,7 @@
 #include "node/service/host.h"
 #include "replicator/base/cause.h"
 #include "tools/common/postgres/local_login.h"
-#include "tools/common/postgres/slots.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/handover.h"
@@ -73,9 +73,9 @@ Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::s
 }
 
 Status CheckNoCommitWaits(postgres::Connection* connection, const common::PostgresConfig& config) {
-  ASSIGN_OR_RETURN(const postgres::Value names,
-                   connection->QueryValue("SHOW synchronous_standby_names"));
-  if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return {};
+  ASSIGN_OR_RETURN(const auto names,
+                   postgres::ShowSetting(connection, "synchronous_standby_names"));
+  if (!postgres::NamesStandby(names, config.application_name)) return {};
   return {Code::kPrecondition, Msg("synchronous commits of this PostgreSQL wait for the agent"),
           Msg("to end this: {}", {postgres::UnblockCommitsHint(connection->where())})};
 }
@@ -226,8 +226,8 @@ Result<LeaveResult> LeaveSources(const client::LogHandle& handle, const std::str
   ASSIGN_OR_RETURN(left.late, ExamineOldPlaces(of_agent, places));
   if (connection) {
     const std::string slot = file.config.postgres->slot;
-    ASSIGN_OR_RETURN(const bool dropped,
-                     postgres::DropSlot(connection.get(), slot, {.wait = handle.timeout()}));
+    ASSIGN_OR_RETURN(const bool dropped, postgres::DropSlot(connection.get(), slot, {slot},
+                                                            {.wait = handle.timeout()}));
     if (dropped) left.slot = slot;
   }
   RETURN_IF_ERROR(RetireAgentFile(config_dir, audience));

@@ -5,9 +5,11 @@
 #include <filesystem>
 
 #include "node/service/clock.h"
+#include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/log/record.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/handover.h"
 #include "tools/common/target/uploads_mark.h"
@@ -361,6 +363,8 @@ Status TakeoverSteps::Configure(TakeoverOutcome* outcome) {
   if (unnamed) RETURN_IF_ERROR(NameDatabase());
   ASSIGN_OR_RETURN(const bool has_old, server.Has(journal_->aside));
   if (has_old) Remark(OldDatabaseRemark(*journal_));
+  ASSIGN_OR_RETURN(const std::vector<Msg> slots, server.RemarksOnSlots(journal_->aside));
+  for (const Msg& remark : slots) Remark(remark);
   RETURN_IF_ERROR(server.AdmitAgent(journal_->database, handle_.audience()));
   return WriteAgent();
 }
@@ -372,7 +376,8 @@ Status TakeoverSteps::NameDatabase() {
   if (journal_->built == journal_->database) return {};
   RETURN_IF_ERROR(
       NoteSetAside(handle_, preflight_->plan.database->source(), journal_->aside, &late_));
-  return preflight_->server->Rename(journal_->built, journal_->database, journal_->aside).status();
+  return preflight_->server->Rename(journal_->built, journal_->database, journal_->aside,
+                                    setting_.local.config.postgres);
 }
 
 Status TakeoverSteps::WriteAgent() {
@@ -394,6 +399,9 @@ Status TakeoverSteps::WriteAgent() {
   if (const std::optional<restore::DatabaseCopy>& database = preflight_->plan.database) {
     mapping::CarriedKeys keys = database->office.keys;
     if (database->office.version == 0) keys["set_replica_identity"] = "true";
+    // Only agent.toml makes a slot of another name Kembar's, so that name must stay in the file.
+    if (const auto& own = before.config.postgres; own && !postgres::HasKembarPrefix(own->slot))
+      keys["slot"] = Quoted(own->slot);
     ASSIGN_OR_RETURN(const TargetServer::AgentLogin login,
                      preflight_->server->LogInAgent(journal_->database, before.dsn));
     if (!login.remark.empty()) Remark(login.remark);

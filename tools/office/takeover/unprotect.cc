@@ -9,8 +9,8 @@
 #include <memory>
 
 #include "tools/common/postgres/local_login.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/postgres/publication_note.h"
-#include "tools/common/postgres/slots.h"
 #include "tools/common/target/uploads_mark.h"
 #include "tools/office/rebuild/local_files.h"
 #include "tools/office/site/local_postgres.h"
@@ -21,22 +21,19 @@ namespace kembar::office {
 namespace {
 
 Status ReadSlotTraces(postgres::Connection* connection, KembarTraces* traces) {
-  // The slot of a database that was renamed is known by its own name. A temporary slot of Kembar
-  // ends with its session.
-  ASSIGN_OR_RETURN(
-      const postgres::Rows slots,
-      connection->Query("SELECT slot_name, slot_type = 'logical', CASE $1 WHEN '' THEN slot_name = "
-                        "$2 AND plugin = 'pgoutput' ELSE database::text = $1 END, active"
-                        " FROM pg_replication_slots WHERE NOT (temporary AND slot_name ~ "
-                        "'^kembar_|_snapshot$') ORDER BY 1",
-                        {traces->database, traces->slot}));
-  for (const auto& row : slots)
-    traces->slots.push_back({postgres::Text(row[0]), row[1] == "t", row[2] == "t", row[3] == "t"});
-  ASSIGN_OR_RETURN(
-      const postgres::Value sender,
-      connection->QueryValue("SELECT 1 FROM pg_stat_replication WHERE usename <> 'kembar' AND pid "
-                             "NOT IN (SELECT active_pid FROM pg_replication_slots WHERE active)"));
-  traces->other_senders = sender.has_value();
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(connection));
+  const postgres::OwnNames own{traces->slot};
+  for (postgres::Slot slot : slots) {
+    if (slot.temporary && SeemsOwn(slot, own)) continue;  // it ends with its session
+    // The slot of a database that was renamed is known by its own name.
+    if (traces->database.empty()) slot.here = slot.name == own.slot && IsOwn(slot, own);
+    traces->slots.push_back(std::move(slot));
+  }
+  ASSIGN_OR_RETURN(const auto sessions, postgres::ReadSessions(connection));
+  traces->other_senders = std::ranges::any_of(sessions, [&slots](const postgres::Session& one) {
+    return one.is_sender && !IsOwn(one, {}) &&
+           std::ranges::count(slots, one.pid, &postgres::Slot::holder) == 0;
+  });
   return {};
 }
 
@@ -188,7 +185,7 @@ Result<TracedServer> TraceServer(const common::PostgresConfig& config) {
   postgres::Connection* const connection = server.connection.get();
   RETURN_IF_ERROR(CheckNoCommitWaits(connection, config));
   RETURN_IF_ERROR(ReadSlotTraces(connection, &traces));
-  ASSIGN_OR_RETURN(const postgres::Value superuser, connection->QueryValue("SHOW is_superuser"));
+  ASSIGN_OR_RETURN(const auto superuser, postgres::ShowSetting(connection, "is_superuser"));
   traces.superuser = superuser == "on";
   if (!traces.superuser) return server;
   RETURN_IF_ERROR(ReadRoleTraces(connection, &traces));
@@ -272,8 +269,8 @@ Result<UnprotectResult> Unprotect(const client::LogHandle& handle, const std::st
   if (const auto& source = file.config.postgres) {
     done.sources.push_back(source->Source());
     ASSIGN_OR_RETURN(server, TraceServer(*source));
-    const auto is_read = [&source](const KembarTraces::Slot& slot) {
-      return slot.here && slot.active && slot.name == source->slot;
+    const auto is_read = [&source](const postgres::Slot& slot) {
+      return slot.here && slot.active() && slot.name == source->slot;
     };
     if (std::ranges::any_of(server.traces.slots, is_read) && !DaemonRuns("kembar-agent", path)) {
       return Status(Code::kPrecondition, Msg("another agent reads slot {}", {source->slot}),
@@ -295,7 +292,8 @@ Result<UnprotectResult> Unprotect(const client::LogHandle& handle, const std::st
     done.plan = PlanUnprotect(server.traces);
   }
   for (const std::string& slot : done.plan.slots) {
-    RETURN_IF_ERROR(postgres::DropSlot(server.connection.get(), slot, {.wait = handle.timeout()})
+    RETURN_IF_ERROR(postgres::DropSlot(server.connection.get(), slot, {server.traces.slot},
+                                       {.wait = handle.timeout()})
                         .status()
                         .WithHint(again));
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "replicator/base/postgres_command.h"
+#include "tools/common/postgres/server_state.h"
 
 namespace kembar::changes {
 namespace {
@@ -59,11 +60,9 @@ Status EndAutovacuums(postgres::Connection* connection, const LockHolders& holde
   constexpr int64_t kUsefulWaitMs = 1'000 + kToGiveWayMs;
   for (const LockHolder& holder : holders) {
     if (!holder.is_autovacuum) continue;
-    ASSIGN_OR_RETURN(
-        const postgres::Value deadlock_ms,
-        connection->QueryValue("SELECT setting FROM pg_settings WHERE name = 'deadlock_timeout'"));
+    ASSIGN_OR_RETURN(const auto settings, postgres::ReadSettings(connection));
     const int64_t wait_ms = std::min(std::max<int64_t>(deadline.remaining().count(), kUsefulWaitMs),
-                                     postgres::Number<int64_t>(deadlock_ms) + kToGiveWayMs);
+                                     NumberOf(settings, "deadlock_timeout") + kToGiveWayMs);
     RETURN_IF_ERROR(
         connection->Execute("BEGIN; SET LOCAL lock_timeout = " + std::to_string(wait_ms)));
     Status locked =

@@ -13,6 +13,7 @@
 #include "replicator/base/join.h"
 #include "replicator/log/record.h"
 #include "tools/common/postgres/local_login.h"
+#include "tools/common/postgres/server_state.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/restore/changes/capture_wait.h"
 #include "tools/restore/changes/lock_holders.h"
@@ -222,11 +223,9 @@ class Undoer {
   // if it finds one. So all waits together end well before that, and none comes later.
   Status Lock() {
     constexpr int64_t kUnforeseenWaitMs = 10;
-    ASSIGN_OR_RETURN(
-        const postgres::Value deadlock_ms,
-        connection_->QueryValue("SELECT setting FROM pg_settings WHERE name = 'deadlock_timeout'"));
+    ASSIGN_OR_RETURN(const auto settings, postgres::ReadSettings(&*connection_));
     const int64_t wait_ms =
-        std::min<int64_t>(postgres::kBelowDeadlockMs, postgres::Number<int64_t>(deadlock_ms) / 4);
+        std::min<int64_t>(postgres::kBelowDeadlockMs, NumberOf(settings, "deadlock_timeout") / 4);
     const client::Deadline end = client::Deadline::After(client::Millis(wait_ms));
     locked_ns_ = MonoNs();
     for (auto lock = locks_.begin(); lock != locks_.end(); ++lock) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "tools/common/postgres/server_state.h"
 
 namespace kembar::restore {
 namespace {
@@ -80,14 +81,14 @@ Status ConnectionPool::Wait() {
 
 Status ConnectionPool::CopySettings(postgres::Connection* from) {
   RETURN_IF_ERROR(Wait());
-  ASSIGN_OR_RETURN(
-      const postgres::Rows settings,
-      from->Query("SELECT name, setting FROM pg_catalog.pg_settings WHERE source = 'session'"
-                  " AND name <> 'synchronous_commit' AND name !~ '^transaction_'"));
+  ASSIGN_OR_RETURN(const postgres::Settings settings, postgres::ReadSettings(from));
   std::string sql = "SELECT 1";
-  for (const auto& row : settings) {
-    sql += ", pg_catalog.set_config(" + postgres::QuoteLiteral(postgres::Text(row[0])) + ", " +
-           postgres::QuoteLiteral(postgres::Text(row[1])) + ", false)";
+  for (const auto& [name, setting] : settings) {
+    if (setting.source != "session" || name == "synchronous_commit" ||
+        name.starts_with("transaction_"))
+      continue;
+    sql += ", pg_catalog.set_config(" + postgres::QuoteLiteral(name) + ", " +
+           postgres::QuoteLiteral(setting.value) + ", false)";
   }
   for (const auto& connection : own_) RETURN_IF_ERROR(connection->Execute(sql));
   return {};

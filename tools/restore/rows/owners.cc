@@ -3,6 +3,7 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
+#include "tools/common/postgres/server_state.h"
 
 namespace kembar::restore {
 namespace {
@@ -72,16 +73,16 @@ std::string NewOwnerOf(const SchemaObject& owner) {
 
 Result<bool> AreRolesThere(postgres::Connection* connection,
                            const std::vector<SchemaObject>& roles) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows there,
-      connection->Query(
-          "SELECT rolname FROM pg_catalog.pg_roles WHERE NOT EXISTS (SELECT FROM"
-          " pg_catalog.pg_roles WHERE rolname = current_user AND (rolsuper OR rolcreaterole))"));
+  ASSIGN_OR_RETURN(const auto there, postgres::ReadRoles(connection));
+  const auto can_create = [](const postgres::Role& role) {
+    return role.is_current && (role.is_superuser || role.creates_roles);
+  };
   constexpr std::string_view kCreate = "CREATE ROLE ";
-  return !there.empty() && std::ranges::all_of(roles, [&](const SchemaObject& role) {
-    return !role.sql.starts_with(kCreate) ||
-           std::ranges::any_of(there, [&role](const auto& row) { return row[0] == role.name; });
-  });
+  return std::ranges::none_of(there, can_create) &&
+         std::ranges::all_of(roles, [&](const SchemaObject& role) {
+           return !role.sql.starts_with(kCreate) ||
+                  std::ranges::count(there, role.name, &postgres::Role::name) != 0;
+         });
 }
 
 Status GivePrivileges(postgres::Connection* connection, const history::CapturedDatabase& captured,

@@ -120,11 +120,5 @@ TEST_F(HarmTest, ADirectoryAboveStandsForTheWalOnlyOnTheSameDisk) {
   EXPECT_FALSE(IsOnDiskOf("", "/a", "/a/b"));
 }
 
-TEST_F(HarmTest, KnowsItsOwnSnapshotSlots) {
-  EXPECT_TRUE(IsSnapshotSlot(config_, SnapshotSlot(config_)));
-  EXPECT_FALSE(IsSnapshotSlot(config_, "kembar_epns_lain_12_snapshot"));
-  EXPECT_FALSE(IsSnapshotSlot(config_, "kembar"));
-}
-
 }  // namespace
 }  // namespace kembar::agent

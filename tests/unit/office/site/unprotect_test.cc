@@ -18,11 +18,15 @@ constexpr char kFrozenProtectNote[] =
     R"({"max_slot_wal_keep_size":{"value":"20GB","before":"-1"},)"
     R"("wal_level":{"value":"logical","before":null}}})";
 
+postgres::Slot LogicalSlot(const std::string& name, const std::string& database, bool active) {
+  return {name, postgres::kOutputPlugin, database, database == "epns_prod", false, active ? 7 : 0};
+}
+
 KembarTraces TracesOfAnOffice() {
   return {.database = "epns_prod",
           .slot = "kembar_epns_prod",
           .publication = "kembar",
-          .slots = {{.name = "kembar_epns_prod", .active = true}},
+          .slots = {LogicalSlot("kembar_epns_prod", "epns_prod", true)},
           .has_publication = true,
           .full_tables = {{"public.catatan", "DEFAULT"}},
           .has_schema = true,
@@ -61,23 +65,23 @@ TEST(Unprotect, TakesBackAllThatTheNotesName) {
 
 TEST(Unprotect, LeavesWhatOthersUse) {
   KembarTraces traces = TracesOfAnOffice();
-  traces.slots.push_back({.name = "siaga", .logical = false, .here = false});
+  traces.slots.push_back({.name = "siaga"});
   EXPECT_THAT(WhatStays(traces),
               testing::ElementsAre("max_slot_wal_keep_size: the slot siaga uses it"));
-  traces.slots.back() = {.name = "laporan"};
+  traces.slots.back() = LogicalSlot("laporan", "epns_prod", false);
   EXPECT_THAT(WhatStays(traces),
               testing::ElementsAre("public.catatan REPLICA IDENTITY FULL: the slot laporan uses it",
                                    "max_slot_wal_keep_size: the slot laporan uses it",
                                    "wal_level: the slot laporan uses it"));
   EXPECT_TRUE(PlanUnprotect(traces).settings.empty());
 
-  traces.slots.back() = {.name = "kembar_latihan", .here = false, .active = true};
+  traces.slots.back() = LogicalSlot("kembar_latihan", "latihan", true);
   EXPECT_TRUE(PlanUnprotect(traces).rights.empty());
   EXPECT_EQ(PlanUnprotect(traces).objects.size(), 4u);
   traces.slots.back().here = true;
   EXPECT_TRUE(PlanUnprotect(traces).objects.empty());
   EXPECT_TRUE(PlanUnprotect(traces).hba_lines.empty());
-  traces.slots.back().active = false;
+  traces.slots.back().holder = 0;
   EXPECT_THAT(PlanUnprotect(traces).slots,
               testing::ElementsAre("kembar_epns_prod", "kembar_latihan"));
 

@@ -8,6 +8,7 @@
 #include "replicator/schema/office_zone.h"
 #include "tools/agent/base/carried_config.h"
 #include "tools/common/postgres/locale.h"
+#include "tools/common/postgres/server_state.h"
 
 namespace kembar::agent {
 namespace {
@@ -40,11 +41,10 @@ Result<mapping::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
                                  .bytes = RoughSize(postgres::Number(row[2])),
                                  .standby_names = Text(row[3])};
   // This connection has changed some of them for itself.
-  ASSIGN_OR_RETURN(const postgres::Rows settings,
-                   connection->Query("SELECT lower(name), reset_val FROM pg_settings"));
-  for (const std::vector<postgres::Value>& setting : settings) {
-    if (std::ranges::count(mapping::kOfficeSettings, Text(setting[0])) == 0) continue;
-    office.settings[Text(setting[0])] = Text(setting[1]);
+  ASSIGN_OR_RETURN(const postgres::Settings settings, postgres::ReadSettings(connection));
+  for (const auto& [name, setting] : settings) {
+    if (std::ranges::count(mapping::kOfficeSettings, name) != 0)
+      office.settings[name] = setting.reset_value;
   }
   return office;
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/jobs/snapshot_job.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <functional>
 #include <iterator>
@@ -9,7 +11,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/time.h"
-#include "tools/common/postgres/slots.h"
+#include "tools/common/postgres/ownership.h"
 
 namespace kembar::agent {
 namespace {
@@ -52,17 +54,13 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
 // open transactions. That would take the name of the next snapshot, or the last free slot.
 Status EndFormerSnapshots(SourceDatabase* database, const common::PostgresConfig& config) {
   postgres::Connection* const connection = database->connection();
-  ASSIGN_OR_RETURN(
-      const postgres::Rows slots,
-      connection->Query(
-          "SELECT slot_name FROM pg_catalog.pg_replication_slots JOIN pg_catalog.pg_stat_activity"
-          " ON pid = active_pid WHERE temporary AND database = pg_catalog.current_database()"
-          " AND usename = session_user AND application_name = pg_catalog.left($1, 63)",
-          {database->Options("snapshot").application_name}));
-  for (const auto& row : slots) {
-    const std::string slot = postgres::Text(row[0]);
-    if (IsSnapshotSlot(config, slot))
-      RETURN_IF_ERROR(postgres::DropSlot(connection, slot, {.end = true}).status());
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(connection));
+  ASSIGN_OR_RETURN(const auto sessions, postgres::ReadSessions(connection));
+  const postgres::OwnNames own = postgres::NamesOfSelf(config.application_name, sessions);
+  for (const postgres::Slot& slot : slots) {
+    const auto holder = std::ranges::find(sessions, slot.holder, &postgres::Session::pid);
+    if (slot.temporary && slot.here && holder != sessions.end() && IsOwn(*holder, own))
+      RETURN_IF_ERROR(DropSlot(connection, slot, {config.slot}, {.end = true}).status());
   }
   return {};
 }
@@ -137,7 +135,7 @@ Status SnapshotJob::BeginSnapshot(Purpose purpose) {
   RETURN_IF_ERROR(EndFormerSnapshots(&database_, postgres_));
   ASSIGN_OR_RETURN(snapshot->connection,
                    postgres::ReplicationStream::Open(database_.Options("snapshot")));
-  const std::string name = SnapshotSlot(postgres_);
+  const std::string name = postgres::SnapshotSlot(postgres_.slot, ::getpid());
   report_at_ = Clock::now() + seconds(2);
   RETURN_IF_ERROR(snapshot->connection->BeginCreateSlot(name, true));
   snapshot_ = std::move(snapshot);

@@ -6,6 +6,7 @@
 
 #include "replicator/base/postgres_command.h"
 #include "tools/agent/postgres/server/guard_connection.h"
+#include "tools/common/postgres/server_state.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/common/sql/sql.h"
 
@@ -71,10 +72,9 @@ Msg AsSuperuser(const std::string& place, const std::string& statement) {
 Status CheckOtherStandby(postgres::Connection* connection, const common::PostgresConfig& config,
                          const std::string& names) {
   if (names.empty()) return {};
-  ASSIGN_OR_RETURN(const postgres::Rows standbys,
-                   connection->Query("SELECT application_name FROM pg_stat_replication"));
-  for (const std::vector<postgres::Value>& row : standbys) {
-    if (postgres::NamesStandby(names, postgres::Text(row[0]))) return {};
+  ASSIGN_OR_RETURN(const auto sessions, postgres::ReadSessions(connection));
+  for (const postgres::Session& session : sessions) {
+    if (session.is_sender && postgres::NamesStandby(names, session.name)) return {};
   }
   return {Code::kPrecondition,
           Msg("synchronous_standby_names is {}, but no such standby is connected; this agent has "
@@ -124,13 +124,10 @@ CheckResult CheckRolesWait(const std::vector<WritingRole>& roles, const std::str
 
 CheckResult CheckConnectionIsLeft(postgres::Connection* connection,
                                   const std::vector<WritingRole>& roles) {
-  const Result<postgres::Value> all = connection->QueryValue(
-      "SELECT current_setting('max_connections')::int - "
-      "current_setting('superuser_reserved_connections')::int"
-      " - coalesce(current_setting('reserved_connections', true)::int, 0)");
-  CheckResult check{.what = "max_connections", .result = all.status()};
-  if (!all.ok() || roles.empty()) return check;
-  const int64_t spare = std::max<int64_t>(postgres::Number<int64_t>(*all) - kAgentConnections, 1);
+  const Result<postgres::Settings> settings = postgres::ReadSettings(connection);
+  CheckResult check{.what = "max_connections", .result = settings.status()};
+  if (!settings.ok() || roles.empty()) return check;
+  const int64_t spare = std::max<int64_t>(UnreservedConnections(*settings) - kAgentConnections, 1);
   const auto most = [spare](const WritingRole& role) {
     return role.limit < 0 ? spare + 1 : role.limit;
   };

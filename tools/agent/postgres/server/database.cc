@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/server/database.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 
 #include "node/service/log.h"
@@ -70,10 +68,6 @@ postgres::IsCaptured CapturedBy(const common::PostgresConfig& config) {
   return [&config](const TableName& table) { return common::Captures(config, table); };
 }
 
-std::string SnapshotSlotPrefix(const common::PostgresConfig& config) {
-  return config.slot.substr(0, 40) + "_";
-}
-
 }  // namespace
 
 std::vector<postgres::TableInfo> TableInventory::Unpublished() const {
@@ -89,16 +83,6 @@ std::string NamesText(const std::vector<TableName>& tables) {
   names.reserve(tables.size());
   for (const TableName& table : tables) names.push_back(table.Display());
   return sql::NamesText(names);
-}
-
-std::string SnapshotSlot(const common::PostgresConfig& config) {
-  return SnapshotSlotPrefix(config) + std::to_string(::getpid()) + "_snapshot";
-}
-
-bool IsSnapshotSlot(const common::PostgresConfig& config, const std::string& name) {
-  const std::string prefix = SnapshotSlotPrefix(config);
-  const size_t end = name.find_first_not_of("0123456789", prefix.size());
-  return name.starts_with(prefix) && end != std::string::npos && name.substr(end) == "_snapshot";
 }
 
 postgres::ConnectOptions SourceDatabase::Options(const std::string& role) const {

@@ -138,11 +138,6 @@ class SourceDatabase {
 Result<TableInventory> ReadInventory(postgres::Connection* connection,
                                      const common::PostgresConfig& config);
 
-// Names the temporary slot with which this process takes a snapshot.
-std::string SnapshotSlot(const common::PostgresConfig& config);
-// Whether this is that name, in any process.
-bool IsSnapshotSlot(const common::PostgresConfig& config, const std::string& name);
-
 // Lists tables for a message, such as "a.b, a.c and 3 more".
 std::string NamesText(const std::vector<TableName>& tables);
 

@@ -3,9 +3,12 @@
 
 #include <strings.h>
 
+#include <algorithm>
+
 #include "node/service/files.h"
 #include "replicator/base/postgres_command.h"
 #include "tools/common/postgres/server_files.h"
+#include "tools/common/postgres/server_state.h"
 
 namespace kembar::agent {
 namespace {
@@ -14,13 +17,6 @@ constexpr char kLocateServerFiles[] = R"sql(
   SELECT current_setting('config_file'), current_setting('data_directory'), current_setting('port'),
     extract(epoch FROM pg_postmaster_start_time())::bigint
   WHERE pg_has_role('pg_read_all_settings', 'USAGE'))sql";
-
-constexpr char kListSlotSettings[] = R"sql(
-  WITH slots AS (SELECT * FROM pg_replication_slots WHERE NOT temporary)
-  SELECT name, setting, boot_val, pending_restart, (SELECT count(*) FROM slots) FROM pg_settings
-  WHERE name IN ('wal_level', 'max_replication_slots') AND source <> 'command line'
-    AND EXISTS (SELECT FROM slots WHERE plugin = 'pgoutput' AND database = current_database())
-  ORDER BY 1 DESC)sql";
 
 // Unset: the files cannot be read, or are those of another server with the same paths.
 Result<std::optional<postgres::FileSettings>> ReadOwnFileSettings(
@@ -42,22 +38,26 @@ Result<std::optional<postgres::FileSettings>> ReadOwnFileSettings(
 }  // namespace
 
 Result<std::vector<FatalSetting>> ReadFatalSettings(postgres::Connection* connection) {
-  using postgres::Text;
-  ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(kListSlotSettings));
-  ASSIGN_OR_RETURN(const auto files, ReadOwnFileSettings(connection));
+  ASSIGN_OR_RETURN(std::vector<postgres::Slot> slots, postgres::ReadSlots(connection));
+  std::erase_if(slots, [](const postgres::Slot& slot) { return slot.temporary; });
   std::vector<FatalSetting> fatal;
-  for (const auto& row : rows) {
-    const std::string &name = Text(row[0]), &running = Text(row[1]), &usual = Text(row[2]);
-    const bool pending_restart = row[3] == "t";
-    const uint64_t slots_in_use = postgres::Number(row[4]);
-    const std::string next = files ? files->Get(name, usual) : "";
+  const auto may_be_agents = [](const postgres::Slot& slot) {
+    return slot.here && slot.plugin == postgres::kOutputPlugin;
+  };
+  if (std::ranges::none_of(slots, may_be_agents)) return fatal;
+  ASSIGN_OR_RETURN(postgres::Settings settings, postgres::ReadSettings(connection));
+  ASSIGN_OR_RETURN(const auto files, ReadOwnFileSettings(connection));
+  for (const std::string name : {"wal_level", "max_replication_slots"}) {
+    const postgres::Setting& setting = settings[name];
+    if (setting.source == "command line") continue;  // no file overrides that
+    const std::string next = files ? files->Get(name, setting.boot_value) : "";
     bool too_low = false;
     if (name == "wal_level") {
-      too_low = files ? ::strcasecmp(next.c_str(), "logical") != 0 : pending_restart;
-    } else if (uint64_t slots = 0; ReadNumber(next, &slots)) {
-      too_low = slots < slots_in_use;
+      too_low = files ? ::strcasecmp(next.c_str(), "logical") != 0 : setting.pending_restart;
+    } else if (uint64_t allowed = 0; ReadNumber(next, &allowed)) {
+      too_low = allowed < slots.size();
     }
-    if (too_low) fatal.push_back({name, running});
+    if (too_low) fatal.push_back({name, setting.value});
   }
   return fatal;
 }

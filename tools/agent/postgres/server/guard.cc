@@ -25,8 +25,8 @@
 #include "tools/agent/postgres/server/last_known.h"
 #include "tools/agent/postgres/server/publish.h"
 #include "tools/common/postgres/access_facts.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/postgres/publication_note.h"
-#include "tools/common/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {
@@ -71,21 +71,13 @@ std::optional<WalDisk> MeasureWalDisk(const std::filesystem::path& wal) {
 
 Status ReadKembarSlots(Connection* connection, const common::PostgresConfig& config,
                        ServerFacts* facts) {
-  ASSIGN_OR_RETURN(
-      const Rows rows,
-      connection->QueryOften(
-          "SELECT slot_name, database, database = current_database(), temporary, active_pid,"
-          " pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn)::bigint, confirmed_flush_lsn"
-          " FROM pg_replication_slots WHERE plugin = 'pgoutput' ORDER BY 1"));
-  for (const auto& row : rows) {
-    const std::string& name = Text(row[0]);
-    const bool streamed = row[2] == "t" && name == config.slot;
-    const bool temporary = row[3] == "t";
-    const bool own = streamed || (row[2] == "t" && temporary && IsSnapshotSlot(config, name));
-    if (!own && (temporary || (name != config.slot && !name.starts_with("kembar_")))) continue;
-    facts->slots.push_back({name, Text(row[1]), own, row[4].has_value(), postgres::Number(row[5])});
-    if (!streamed) continue;
-    if (const auto lsn = capture::ParseLsn(Text(row[6])); lsn.ok()) facts->confirmed = *lsn;
+  ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(connection));
+  for (const postgres::Slot& slot : slots) {
+    if (!IsOwn(slot, {config.slot}) || (slot.temporary && !slot.here)) continue;
+    const bool streamed = slot.here && slot.name == config.slot;
+    facts->slots.push_back({slot.name, slot.database, streamed || slot.temporary, slot.active(),
+                            slot.retained_bytes()});
+    if (streamed) facts->confirmed = slot.confirmed;
   }
   return {};
 }
@@ -101,7 +93,7 @@ Status NoteGivenUp(Connection* connection, const common::PostgresConfig& config,
 
 Status GiveUpSlot(Connection* connection, const common::PostgresConfig& config,
                   const KembarSlot& slot, ServerFacts* facts) {
-  RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name, {.end = slot.own})
+  RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name, {config.slot}, {.end = slot.own})
                       .status()
                       .Prepend(Msg("give up slot {}", {slot.name})));
   std::erase_if(facts->slots, [&](const KembarSlot& one) { return one.name == slot.name; });
@@ -148,18 +140,15 @@ Status LetGo(Connection* connection, const common::PostgresConfig& config,
 }
 
 // A "smart" shutdown lets nobody in, and waits until all clients have gone. The capture goes on
-// while the application works, because its commits may wait for the agent. Every role may see these
-// columns of each session.
+// while the application works, because its commits may wait for the agent.
 Result<bool> ShutdownWaitsForAgent(Connection* connection, const common::PostgresConfig& config) {
-  ASSIGN_OR_RETURN(
-      const postgres::Value other,
-      connection->QueryValue(
-          "SELECT 1 FROM pg_stat_activity WHERE datid IS NOT NULL AND usesysid IS NOT NULL"
-          " AND pid NOT IN (SELECT pid FROM pg_stat_replication) AND (usename <> session_user"
-          " OR application_name !~ '^kembar-' AND strpos(application_name, left($1, 63)) <> 1) "
-          "LIMIT 1",
-          {config.application_name + "-"}));
-  return !other && postgres::RejectsEverybody(SourceDatabase(config).Options("watch"));
+  ASSIGN_OR_RETURN(const auto sessions, postgres::ReadSessions(connection));
+  const postgres::OwnNames own = postgres::NamesOfSelf(config.application_name, sessions);
+  const auto is_other_client = [&own](const postgres::Session& session) {
+    return session.has_login && !session.is_sender && !IsOwn(session, own);
+  };
+  return std::ranges::none_of(sessions, is_other_client) &&
+         postgres::RejectsEverybody(SourceDatabase(config).Options("watch"));
 }
 
 // The disk must be guarded even if the settings cannot be read.

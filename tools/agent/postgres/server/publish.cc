@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tools/agent/postgres/server/database.h"
+#include "tools/common/postgres/server_state.h"
 #include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
@@ -30,15 +31,16 @@ Result<std::string> WriterLocks(postgres::Connection* connection,
   const std::string oids = sql::CommaList(
       tables, [](const postgres::TableInfo& table) { return std::to_string(table.oid); });
   // Without a slot no lock is needed: a new slot begins after all transactions that are open.
+  ASSIGN_OR_RETURN(const auto slot, postgres::FindSlot(connection, config.slot));
+  if (!slot) return std::string();
   ASSIGN_OR_RETURN(
       const postgres::Value locks,
       connection->QueryValue(
           "SELECT string_agg(CASE WHEN has_table_privilege(oid, 'UPDATE, DELETE, TRUNCATE')"
           " THEN format('LOCK TABLE ONLY %s IN SHARE MODE;', oid::regclass)"
           " ELSE format('ALTER TABLE ONLY %s OWNER TO %s;', oid::regclass, relowner::regrole) END,"
-          " ' ') FROM pg_class WHERE oid = ANY ($1::oid[])"
-          " AND EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $2)",
-          {"{" + oids + "}", config.slot}));
+          " ' ') FROM pg_class WHERE oid = ANY ($1::oid[])",
+          {"{" + oids + "}"}));
   return postgres::Text(locks);
 }
 

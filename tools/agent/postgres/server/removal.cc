@@ -11,8 +11,8 @@
 #include "tools/agent/postgres/server/guard.h"
 #include "tools/common/client/deadline.h"
 #include "tools/common/postgres/access_facts.h"
+#include "tools/common/postgres/ownership.h"
 #include "tools/common/postgres/publication_note.h"
-#include "tools/common/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {
@@ -44,7 +44,7 @@ Status DetachFromServer(postgres::Connection* connection, const common::Postgres
     if (!slot.own && slot.active) {
       shared = shared || near;
     } else if (slot.own || (near && facts.standby_names.empty())) {
-      RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name).status());
+      RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name, {source.slot}).status());
       LogWarning("slot {} is dropped, because its guard is removed", slot.name);
     } else {
       shared = shared || near;

@@ -8,7 +8,7 @@
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
 #include "tools/agent/postgres/rows/log_writer.h"
-#include "tools/common/postgres/slots.h"
+#include "tools/common/postgres/ownership.h"
 
 namespace kembar::agent {
 namespace {
@@ -136,7 +136,8 @@ Status ChangeStream::NoteStreamFailure(Status status) {
   connection.reset();
   LogError("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
            status.ToString());
-  RETURN_IF_ERROR(postgres::DropSlot(database.connection(), postgres_.slot).status());
+  RETURN_IF_ERROR(
+      postgres::DropSlot(database.connection(), postgres_.slot, {postgres_.slot}).status());
   return status;
 }
 
