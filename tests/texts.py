@@ -20,8 +20,8 @@ import tempfile
 PO = "replicator/text/id.po"
 LEGACY = "replicator/base/legacy_patterns.cc"
 RELEASED = "tests/released_patterns.txt"
-# The functions that take a pattern. See replicator/base/msg.h and tools/kembarctl/terminal/layout.h.
-KEYWORDS = ["Msg", "MsgPattern", "Say", "SayLine", "SayTable", "Line", "Rows:1,1t", "Rows:2,2t"]
+# The functions that take a pattern. See replicator/base/msg.h and tools/kembarctl/terminal/lines.h.
+KEYWORDS = ["Msg", "MsgPattern", "Say", "SayLine", "SayTable"]
 # The same in the trial (deploy/try/output.sh). The demo speaks only English.
 SHELL_KEYWORDS = ["say", "fail", "fail_usage", "tell", "step", "note:2", "row:1", "section:1"]
 DEMO = {"deploy/try/demo.sh", "deploy/try/import.sh"}

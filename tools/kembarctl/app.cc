@@ -208,11 +208,11 @@ int Show(const CommandTraits& traits, const Context& context, const Result<Answe
   if (answer.ok() && !answer->json.is_null()) {
     const bool as_json = context.globals.output == "json";
     const std::string text =
-        as_json ? common::Dump(answer->json) + "\n" : answer->layout(answer->json);
+        as_json ? common::Dump(answer->json) + "\n" : answer->text();
 
     Print(as_json || traits.verbatim ? text : ForScreen(text, STDOUT_FILENO));
   }
-  const Status error = answer.ok() ? answer->trouble : answer.status();
+  const Status error = answer.ok() ? answer->error : answer.status();
   if (error.ok()) return answer->code;
   return Fail(traits, error, error.cause() == Cause::kWrongUsage ? kExitUsage : kExitFailed);
 }

@@ -2,7 +2,7 @@
 // json.h — the JSON of answers and of small files.
 //
 // A message (replicator/base/msg.h) may stand in the place of a text. It keeps its pattern until it
-// is shown: Dump writes it in English, and a layout in the reader's language.
+// is shown: Dump writes it in English, and kembarctl in the reader's language.
 //
 // Pure.
 #pragma once

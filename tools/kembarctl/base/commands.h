@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "tools/kembarctl/base/context.h"
-#include "tools/kembarctl/terminal/layout.h"
+#include "tools/kembarctl/terminal/answer.h"
 
 namespace CLI {
 class App;

@@ -97,10 +97,10 @@ struct IgnoredList {
 template <CommandResult T>
 void AddToAnswer(const char* key, T part, Answer* answer) {
   answer->json[key] = part.Json();
-  answer->layout = [part = std::move(part),
-                    rest = std::move(answer->layout)](const common::Json& json) {
+  answer->text = [part = std::move(part),
+                    rest = std::move(answer->text)] {
     const std::string first = part.Text();
-    return first + rest(json);
+    return first + rest();
   };
 }
 
@@ -136,8 +136,8 @@ Result<Answer> WithLosses(Result<Answer> answer, const client::DamageLosses::Lis
     NoteText(DamageSummary(lost).Text());
     if (!answer.ok()) return answer;
   }
-  if (!answer->trouble.ok()) PrintError(answer->trouble);
-  answer->trouble = {Code::kCorrupt,
+  if (!answer->error.ok()) PrintError(answer->error);
+  answer->error = {Code::kCorrupt,
                      Msg("some records or documents are damaged or missing at this site, and all "
                          "others were taken"),
                      Msg("keep this disk; an offline copy or another site may have them")};

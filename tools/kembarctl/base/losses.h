@@ -7,7 +7,7 @@
 #include "tools/common/client/ignored.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/client/losses.h"
-#include "tools/kembarctl/terminal/layout.h"
+#include "tools/kembarctl/terminal/answer.h"
 
 namespace kembar::ctl {
 

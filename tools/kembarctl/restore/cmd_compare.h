@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/kembarctl/terminal/layout.h"
+#include "tools/kembarctl/terminal/answer.h"
 #include "tools/restore/rows/compare.h"
 #include "tools/restore/rows/thresholds.h"
 
