@@ -207,8 +207,7 @@ int Fail(const CommandTraits& traits, const Status& status, int code) {
 int Show(const CommandTraits& traits, const Context& context, const Result<Answer>& answer) {
   if (answer.ok() && !answer->json.is_null()) {
     const bool as_json = context.globals.output == "json";
-    const std::string text =
-        as_json ? common::Dump(answer->json) + "\n" : answer->text();
+    const std::string text = as_json ? common::Dump(answer->json) + "\n" : answer->text();
 
     Print(as_json || traits.verbatim ? text : ForScreen(text, STDOUT_FILENO));
   }

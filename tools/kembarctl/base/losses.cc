@@ -97,8 +97,7 @@ struct IgnoredList {
 template <CommandResult T>
 void AddToAnswer(const char* key, T part, Answer* answer) {
   answer->json[key] = part.Json();
-  answer->text = [part = std::move(part),
-                    rest = std::move(answer->text)] {
+  answer->text = [part = std::move(part), rest = std::move(answer->text)] {
     const std::string first = part.Text();
     return first + rest();
   };
@@ -138,9 +137,9 @@ Result<Answer> WithLosses(Result<Answer> answer, const client::DamageLosses::Lis
   }
   if (!answer->error.ok()) PrintError(answer->error);
   answer->error = {Code::kCorrupt,
-                     Msg("some records or documents are damaged or missing at this site, and all "
-                         "others were taken"),
-                     Msg("keep this disk; an offline copy or another site may have them")};
+                   Msg("some records or documents are damaged or missing at this site, and all "
+                       "others were taken"),
+                   Msg("keep this disk; an offline copy or another site may have them")};
   return answer;
 }
 

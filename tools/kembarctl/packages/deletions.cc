@@ -81,7 +81,7 @@ void AddSharedChange(const client::LogHandle& handle, common::LogView* view) {
   packages.resize(std::min(packages.size(), kPackagesAsked));
   const client::Deadline deadline = client::Deadline::After(client::Millis(3'000));
   const Status read = [&]() -> Status {
-    const ReadRules rules{.left_ms = [deadline] { return deadline.remaining().count(); }};
+    const ReadRules rules = history::ReadUntil(deadline);
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, rules));
     for (const std::string& package : packages) {
       ASSIGN_OR_RETURN(const auto found, changes::FindSharedChanges(log.get(), package, {}));

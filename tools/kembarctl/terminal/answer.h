@@ -19,7 +19,7 @@ struct Answer {
   common::Json json;
   std::function<std::string()> text;  // it may ask for labels, so it is called only for people
   int code = 0;                       // the exit code
-  Status error;  // if not OK: printed after the answer, and the exit code is 1
+  Status error;                       // if not OK: printed after the answer, and the exit code is 1
 };
 
 // A command returns a struct with what it has found or done. Both forms of its answer are made from
@@ -37,9 +37,7 @@ Answer AnswerOf(T result) {
   Answer answer{.json = result.Json()};
   if constexpr (requires { result.ExitCode(); }) answer.code = result.ExitCode();
   if constexpr (requires { result.Error(); }) answer.error = result.Error();
-  answer.text = [kept = std::make_shared<T>(std::move(result))] {
-    return kept->Text();
-  };
+  answer.text = [kept = std::make_shared<T>(std::move(result))] { return kept->Text(); };
   return answer;
 }
 template <CommandResult T>

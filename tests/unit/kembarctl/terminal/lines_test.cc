@@ -15,15 +15,17 @@ namespace {
 using SomeNames = std::vector<std::string>;
 
 TEST(Lines, EachPlaceholderTakesOneValue) {
-  EXPECT_EQ(SayLine("log {log}: {count} of {names}, {share}", "tebo", 6436u, SomeNames{"a", "b"}, 1.25),
-            "log tebo: 6,436 of a, b, 1.2\n");
+  EXPECT_EQ(
+      SayLine("log {log}: {count} of {names}, {share}", "tebo", 6436u, SomeNames{"a", "b"}, 1.25),
+      "log tebo: 6,436 of a, b, 1.2\n");
   EXPECT_EQ(SayLine("{good} {bad} {nothing} {good}", true, false, nullptr), "yes NO ? yes\n");
   EXPECT_EQ(SayLine("{odd}", "\x1b[31m").find('\x1b'), std::string::npos);
   EXPECT_EQ(SayLine("{} of {:size}", SomeNames{"x", "y"}, SomeNames{"x", "y"}), "x, y of 2\n");
 }
 
 TEST(Lines, OneThingHasTheSingular) {
-  EXPECT_EQ(SayLine("{:size} {package is|packages are} whole", SomeNames{"x"}), "1 package is whole\n");
+  EXPECT_EQ(SayLine("{:size} {package is|packages are} whole", SomeNames{"x"}),
+            "1 package is whole\n");
   EXPECT_EQ(SayLine("{:size} {package is|packages are} whole", 2u), "2 packages are whole\n");
 }
 
