@@ -77,14 +77,14 @@ class LargeOffice:
                  office.agent.labelled("kembar_agent_state", state="streaming"), LONGEST_S, POLL_S)
         assert office.agent.running(), f"the agent has ended: {office.agent.log_tail(5)}"
         office.cluster.wait_level(LONGEST_S)
-        office.wait_at_rest()
+        office.wait_idle()
         cpu_s = cpu_seconds([*office.nodes, office.agent]) + cpu_with_children(office.server.process.pid) - cpu_s
         rows = [row("initial sync of rows", "CPU s", cpu_s, "pg_dump, pg_restore and ANALYZE",
                     self._dump_s + self._restore["cpu_s"])]
         of_rows = self._read()
         office.agent.terminate(LONGEST_S)
         office.capture_all()
-        office.wait_at_rest()
+        office.wait_idle()
         of_files = self._read()
         if "initial-sync" in self._args.only:
             time.sleep(self._args.rest)
@@ -116,7 +116,7 @@ class LargeOffice:
 
         def show_page() -> None:
             office.show_page()
-            office.wait_at_rest()  # the page may answer before it has read all packages
+            office.wait_idle()  # the page may answer before it has read all packages
 
         questions = {"package list": partial(office.ctl, "package", "list"),
                      "package find": partial(office.ctl, "package", "find", word), "the page's first list": show_page}
@@ -131,13 +131,13 @@ class LargeOffice:
         def used() -> tuple[float, float]:
             return cpu_seconds([*office.nodes, office.agent]), cpu_with_children(office.server.process.pid)
 
-        office.wait_at_rest()
+        office.wait_idle()
         before, began = used(), time.monotonic()
         report = office.server.pgbench("epns", "-n", "-M", "prepared", "-c", "4", "-R", str(self._args.rate),
                                        "-T", str(seconds), "-f", office.path("work.sql"), seconds=seconds + 120)
         standstill = STANDSTILLS.longest(began) or seconds  # no recovery point was seen
         office.wait_streamed()
-        office.wait_at_rest()
+        office.wait_idle()
         found = re.search(r"actually processed: (\d+)", report)
         assert found and (done := int(found[1])) > 0, f"pgbench has committed nothing: {report}"
         ours, theirs = (1e3 * (now - then) / done for now, then in zip(used(), before))

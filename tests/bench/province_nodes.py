@@ -38,7 +38,7 @@ def at_rest(hub: LightHubCase, seconds: int) -> dict[str, float]:
 
 def restart(hub: LightHubCase, node: Any) -> dict[str, float]:
     node.terminate()
-    return {"restart_safe_s": seconds_of(lambda: hub.wait_whole(node.start())),
+    return {"restart_safe_s": seconds_of(lambda: hub.wait_offices_safe(node.start())),
             "restart_cpu_s": round(cpu_seconds([node]), 2)}
 
 
@@ -50,7 +50,7 @@ def loss(hub: LightHubCase, node: Any, neighbour: Any) -> dict[str, float]:
 
     def replace() -> None:
         hub.replace(node)
-        hub.wait_whole(node)
+        hub.wait_offices_safe(node)
 
     node.kill9()
     return {"loss_told_s": seconds_of(tell), "replaced_safe_s": seconds_of(replace),

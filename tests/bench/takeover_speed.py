@@ -73,7 +73,7 @@ class Target:
         """The mirror must run."""
         node, marks = self.office.cluster["jambi"], Path(self.office.path("syncs"))
         marks.write_bytes(b"")
-        self.office.wait_at_rest()
+        self.office.wait_idle()
         os.sync()
         Path(f"/proc/{node.process.pid}/clear_refs").write_text("5", encoding="ascii")  # forgets its peak of memory
 
@@ -120,7 +120,7 @@ class Target:
     def seconds_until_switch(self, reading_s: int) -> float:
         """The operator's reading does not count. If he needs no time, the command has --yes."""
         command = self._kembarctl(*([] if reading_s else ["--yes"]), *self._takeover("--without", "tebo"))
-        self.office.wait_at_rest()
+        self.office.wait_idle()
         began, said = time.monotonic(), ""
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
                               text=True, env={**PgServer.environment(), "KEMBAR_LANG": "en"}) as process:

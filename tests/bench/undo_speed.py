@@ -54,7 +54,7 @@ def undo(args: Namespace) -> list[dict[str, object]]:
         figures = [beside_client(office, "the wrong UPDATE", lambda: office.server.sql(
             "epns", f"UPDATE {TABLE} SET pagu = -1 WHERE id <= {args.changed}", LONGEST_S))]
         office.wait_streamed()
-        office.wait_at_rest()
+        office.wait_idle()
         figures.append(beside_client(office, "change list", lambda: office.ctl("change", "list")))
         slip = office.cluster.ctl_json("change", "list", seconds=LONGEST_S)["changes"][0]
         assert slip["rows"] == args.changed, f"the largest change has {slip['rows']} rows"

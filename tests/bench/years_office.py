@@ -136,7 +136,7 @@ class Office:
             assert process.returncode == 0, f"kembarctl {' '.join(words)} failed: {said.read()[-800:]}"
         self._commands.append(Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss // 1024, 0))
 
-    def wait_at_rest(self) -> None:
+    def wait_idle(self) -> None:
         """Compactions and counts belong to the operation that has caused them."""
         daemons = [daemon for daemon in (*self.nodes, self.agent) if daemon.running()]
 
@@ -158,7 +158,7 @@ class Office:
     def wait_counted(self) -> None:
         self._wait_status("both sites to count all packages as complete", lambda status: all(
             (node["packages"] or {}).get("complete") == self.packages for node in status["nodes"]))
-        self.wait_at_rest()
+        self.wait_idle()
 
     def wait_streamed(self) -> None:
         self.server.sql("epns", "UPDATE paket SET pagu = pagu + 1 WHERE id = 1")
@@ -200,7 +200,7 @@ class Office:
                     not self.agent.metric("kembar_agent_documents_audit_running"))
 
         wait_for("the audits", audited, LONGEST_S, POLL_S)
-        self.wait_at_rest()
+        self.wait_idle()
 
     def write_again(self, refill: bool) -> None:
         """Each row of the table gets a new version, or is replaced by one with a new key."""

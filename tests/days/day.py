@@ -10,6 +10,7 @@ from printed import RUNBOOK, printed
 from spse import Settings, Spse, psql_for, read_bids
 from verdict import differences, named_packages, wrongs
 from views import ViewJudge
+from waits import wait_alarm
 
 
 class Day:
@@ -62,9 +63,8 @@ class Day:
         self.person.work(until)
 
     def wait_for_alarm(self, alarm_id):
-        wait_for(alarm_id, lambda: alarm_id in [
-            alarm["id"] for alarm in self.tebo.try_shell("kembarctl --output json status").json()["alarms"]],
-                 120, poll_s=3)
+        wait_alarm(lambda: self.tebo.try_shell("kembarctl --output json status").json(), alarm_id,
+                   seconds=120, poll_s=3)
 
     def go_home(self):
         self.spse.stop()

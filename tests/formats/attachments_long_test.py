@@ -34,7 +34,7 @@ class AttachmentsVersionsTest(AttachmentsCase):
         for node in self.cluster:
             self.assertEqual(node.terminate(), 0)
             node.start()
-        self.wait_states(["complete", "incomplete"])
+        self.wait_packages(["complete", "incomplete"])
         with using(old):
             self.assertIn("hilang.pdf", self.cluster.ctl("package", "show", "paket/2").out)
 
@@ -45,12 +45,12 @@ class AttachmentsVersionsTest(AttachmentsCase):
         with using(programs_of("b027521b")):
             self.use_mapping(self.shipped)
         self.identical(self.cluster)
-        self.wait_states(["unproven"])
+        self.wait_packages(["unproven"])
         first = next(one["time"] for one in self.cluster.records() if one["item"] == "document/a/penawaran.pdf")
         self.assertEqual(self.agent.terminate(), 0)
         with using(BIN):
             self.use_mapping(self.shipped + FILES)
-        self.wait_states(["complete"])
+        self.wait_packages(["complete"])
         self.assertEqual([item["time"] for item in self.show(1)["items"] if "stored_in" in item], [first])
 
 

@@ -6,6 +6,7 @@
 from backlog_case import MB, BacklogCase
 from cluster import main, wait_for
 from releases import programs_of, using
+from waits import wait_safe
 
 
 class BacklogVersionsTest(BacklogCase):
@@ -15,19 +16,19 @@ class BacklogVersionsTest(BacklogCase):
         self.cluster["jambi"].terminate()
         with using(old):
             self.cluster["jambi"].start()
-        self.wait_safe()
+        wait_safe(self.cluster.status, 120, poll_s=1)
         self.limit_link("100KiB")
         self.bid(1, 40 * MB)
         wait_for("the backlog", lambda: self.cluster.status()["backlog"], 60, poll_s=1)
         self.wait_old_recovery_point()
-        self.wait_states(["arriving", "complete", "complete"])
+        self.wait_packages(["arriving", "complete", "complete"])
         with using(old):
             status = self.cluster.status("jambi")
         self.assertEqual((status["safe"], status["first_copies"]), (False, []))
         self.assertEqual({alarm["id"] for alarm in status["alarms"]}, {"source-stale"})
         self.assertNotRegex(self.page(self.cluster["jambi"], "/?lang=en"), "(?i)initial sync|MB left")
         self.limit_link("0")
-        self.wait_safe()
+        wait_safe(self.cluster.status, 120, poll_s=1)
 
 
 if __name__ == "__main__":

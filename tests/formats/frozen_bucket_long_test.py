@@ -83,7 +83,7 @@ class Freeze(BucketCase):
         shutil.rmtree(self.uploads)
         os.mkdir(self.uploads)
         self.upload(self.start_institutions())
-        said["proof"] = self.verified(self.prove("paket/1", name="frozen/paket.proof"))
+        said["proof"] = self.proofs.verified(self.proofs.prove("paket/1", name="frozen/paket.proof"))
         shutil.copy(self.path("keys.txt"), archive.folder)
         self.path("frozen/said.json", json.dumps(said, indent=1))
         os.unlink(archive.config)

@@ -14,12 +14,14 @@ import shutil
 
 from archive_case import Archive, start_from_copy
 from cluster import main, wait_for
-from documents_case import read
+from content_releases import DUMP, SHORT_WAIT, Releases, stores
+from documents_case import DocumentsCase, read
 from freeze import HERE, pack
 from frozen import unpack_sites, without_new_keys
 from history import files_of
+from proof_case import write_at_once
+from proofs import Proofs
 from reader_case import read_export
-from release_case import DUMP, SHORT_WAIT, ReleaseCase
 from releases import COMMITS, programs_of, using
 
 SCAN, BID = "paket/1/ktp.pdf", "paket/1/penawaran.pdf"
@@ -27,30 +29,32 @@ PLACE = 'directory = "disk"\n'
 WAIT_S, WAITED_S = 14 * 86_400, 120  # the usual wait, and how much of it has passed in the example
 
 
-class ContentsCase(ReleaseCase):
-    def orders(self, site):
-        """Without the sites, whose waits go on."""
-        return [{key: value for key, value in one.items() if key != "sites"}
-                for one in self.release("list", "--at", site)]
-
-    def waited(self, order):
-        """The seconds that each site has counted."""
-        return [WAIT_S - site["wait_left_s"] for site in self.listed(order)["sites"]]
-
-    def restart(self, **options):
-        for node in self.cluster:
-            node.terminate()
-        self.cluster.configure(**options)
-        self.cluster.start()
-        self.cluster.wait_level()
+def orders_at(releases, site):
+    """Without the sites, whose waits go on."""
+    return [{key: value for key, value in one.items() if key != "sites"}
+            for one in releases.run("list", "--at", site)]
 
 
-class Of030(ContentsCase):
+def waited(releases, order):
+    """The seconds that each site has counted."""
+    return [WAIT_S - site["wait_left_s"] for site in releases.listed(order)["sites"]]
+
+
+def restart(cluster, **options):
+    for node in cluster:
+        node.terminate()
+    cluster.configure(**options)
+    cluster.start()
+    cluster.wait_level()
+
+
+class Of030(DocumentsCase):
     VERSION = "0.3.0"
 
     def setUp(self):
         super().setUp()
         self.cluster = unpack_sites(self, f"{COMMITS[self.VERSION]}-contents")
+        self.releases, self.proofs = Releases(self, self.cluster), Proofs(self)
         self.example = self.cluster.folder
         self.said = json.loads(read(f"{self.example}/said.json"))
         self.archive = Archive(self.path("archive"), PLACE)
@@ -62,7 +66,7 @@ class Of030(ContentsCase):
     def assert_past(self, site, *released):
         """A restore of the moment with all three files names the released ones, and gives the others."""
         name = f"{site}-{len(released)}"
-        told = self.try_restore("--as-of", self.said["then"], "--at", site, name=name).json()
+        told = self.releases.try_restore("--as-of", self.said["then"], "--at", site, name=name).json()
         self.assertEqual({one["path"]: one["order"] for one in told["released"]},
                          {path: self.said["ids"][path] for path in released})
         self.assertEqual((told["missing"], files_of(self.path(name))), ([], self.files_without(released)))
@@ -73,19 +77,19 @@ class Of030(ContentsCase):
         cluster.wait_level()
         self.assertCountEqual([one["state"] for one in orders], ["done", "waiting"])
         for site in cluster.nodes:
-            self.assertEqual(without_new_keys(self.orders(site), orders), orders)
+            self.assertEqual(without_new_keys(orders_at(self.releases, site), orders), orders)
             self.assert_past(site, DUMP)
-        self.assertGreaterEqual(min(self.waited(waiting)), WAITED_S)
+        self.assertGreaterEqual(min(waited(self.releases, waiting)), WAITED_S)
         self.assertEqual([node["errors"] for node in cluster.ctl_json("verify")["nodes"]], [[], []])
         later = self.archive.run(cluster)
         self.assertEqual(later["records"] - later["new_records"], self.said["run"]["records"])
 
         scan = read(self.path(f"tebo-1/{SCAN}"))
-        self.assertTrue(all(self.stores(node, scan) for node in cluster))
-        self.restart(node=f"release_wait_s = {WAITED_S}")  # nobody signs again
-        self.wait_done(waiting)
-        self.wait_erased(scan)
-        self.wait_recorded(waiting)
+        self.assertTrue(all(stores(node, scan) for node in cluster))
+        restart(cluster, node=f"release_wait_s = {WAITED_S}")  # nobody signs again
+        self.releases.wait_released(waiting)
+        self.releases.wait_erased(scan)
+        self.releases.wait_end_recorded(waiting)
         cluster.wait_level()
         for site in cluster.nodes:
             self.assert_past(site, DUMP, SCAN)
@@ -97,7 +101,7 @@ class Of030(ContentsCase):
         self.assertEqual((verified["intact"], verified["complete"]), (True, True))
         restored = self.archive.type("restore", "--to", self.path("copy")).json()
         self.assertEqual(restored["root"], self.said["run"]["root"])
-        self.cluster = start_from_copy(self, self.path("copy"))
+        self.releases = Releases(self, start_from_copy(self, self.path("copy")))
         self.assert_past("tebo", DUMP)
 
     def test_the_export_and_the_proof_name_the_order(self):
@@ -108,8 +112,8 @@ class Of030(ContentsCase):
         self.assertEqual(files_of(self.path("out/files")), self.files_without([DUMP]))
         shutil.copy(f"{self.example}/keys.txt", self.folder)
         proof = f"{self.example}/paket.proof"
-        self.assertEqual(without_new_keys(self.verified(proof), self.said["proof"]), self.said["proof"])
-        self.assertIn(named, self.try_verify(proof).out)
+        self.assertEqual(without_new_keys(self.proofs.verified(proof), self.said["proof"]), self.said["proof"])
+        self.assertIn(named, self.proofs.try_verify(proof).out)
 
 
 class Of040(Of030):
@@ -128,32 +132,34 @@ class Of070(Of030):
     VERSION = "0.7.0"
 
 
-class Freeze(ContentsCase):
+class Freeze(DocumentsCase):
     def freeze(self):
         commit = os.environ["KEMBAR_FREEZE"]
         self.enterContext(using(programs_of(commit)))
-        cluster = self.cluster = self.start_cluster("tebo", "jambi", node=SHORT_WAIT)
+        cluster = self.start_cluster("tebo", "jambi", node=SHORT_WAIT)
+        releases, proofs = Releases(self, cluster), Proofs(self, cluster)
         agent = self.start_agent(cluster)
         contents = {path: self.content(900) for path in (DUMP, SCAN, BID)}
         for path, content in contents.items():
-            self.write(path, content)
+            write_at_once(self, path, content)
         self.identical(cluster)
         said = {"then": cluster.wait_level()["last_index"], "files": files_of(self.uploads)}
         for path in (DUMP, SCAN):
-            self.remove(path)
-        done = self.carry_out(DUMP)
-        self.wait_erased(contents[DUMP])
-        self.restart()
-        waiting = self.order(SCAN)["id"]
-        self.sign_at_both(waiting)
-        wait_for("both signatures", lambda: self.listed(waiting)["state"] == "waiting")
-        wait_for("a part of the wait", lambda: min(self.waited(waiting)) > WAITED_S, 2 * WAITED_S, poll_s=5)
+            os.remove(os.path.join(self.uploads, path))
+            self.identical(cluster)
+        done = releases.carry_out(DUMP)
+        releases.wait_erased(contents[DUMP])
+        restart(cluster)
+        waiting = releases.order(SCAN)["id"]
+        releases.sign_at_both(waiting)
+        wait_for("both signatures", lambda: releases.listed(waiting)["state"] == "waiting")
+        wait_for("a part of the wait", lambda: min(waited(releases, waiting)) > WAITED_S, 2 * WAITED_S, poll_s=5)
         agent.terminate()
 
         archive = Archive(f"{cluster.folder}/archive", PLACE).make_key()
         os.mkdir(f"{archive.folder}/disk")
-        said.update(ids={DUMP: done, SCAN: waiting}, orders=self.orders("tebo"), run=archive.run(cluster),
-                    proof=self.verified(self.prove("paket/1", name=f"{cluster.folder}/paket.proof")))
+        said.update(ids={DUMP: done, SCAN: waiting}, orders=orders_at(releases, "tebo"), run=archive.run(cluster),
+                    proof=proofs.verified(proofs.prove("paket/1", name=f"{cluster.folder}/paket.proof")))
         shutil.copy(self.path("keys.txt"), cluster.folder)
         cluster.ctl("export", "--to", f"{cluster.folder}/export")
         cluster.wait_level()

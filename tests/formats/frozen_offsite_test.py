@@ -25,9 +25,9 @@ class FrozenOffsiteTest(OffsiteCase):
         self.assertEqual(archive.type("restore", "--to", f"{archive.folder}/copy").json()["root"], said["root"])
 
         shutil.copy(f"{archive.folder}/keys.txt", self.folder)
-        now = self.verified(f"{archive.folder}/paket.proof")
+        now = self.proofs.verified(f"{archive.folder}/paket.proof")
         self.assertEqual(without_new_keys(now, said["proof"]), said["proof"])
-        self.assertTrue(self.has(f"{archive.folder}/paket.proof", BID))
+        self.assertTrue(self.proofs.has(f"{archive.folder}/paket.proof", BID))
 
         hub = self.make_cluster("tebo", "jambi")["jambi"]
         set_refusing_bucket(self, hub)

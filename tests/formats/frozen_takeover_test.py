@@ -15,11 +15,12 @@ from cluster import main, run
 from documents_case import snapshot
 from freeze import FOLDER, HERE, pack
 from frozen import read, unpack_sites, without_new_keys
-from home_case import HomeCase
+from local_office import Office, Site, tree
+from office_applications import USER, Bids
+from office_links import Link, direct_link
 from pg_case import DATABASE, PgTest
 from releases import COMMITS, programs_of, using
-from shortfall_case import ShortfallCase
-from takeover_case import USER, Site, tree
+from waits import wait_mirrored, wait_no_difference, wait_recorded
 
 LOST = ("--without", "tebo")
 KEPT = ("primary", "as_of", "safe_until", "database", "dir", "losses", "shortfall")  # of the answer
@@ -31,16 +32,14 @@ def stock_of(site):
     return {"rows": rows, "files": {path: list(facts) for path, facts in tree(site.dir).items()}}
 
 
-class Of050(ShortfallCase):
-    VERSION, CERTIFICATES = "0.5.0", False
+class Of050(PgTest):
+    VERSION = "0.5.0"
 
     def setUp(self):
-        PgTest.setUp(self)  # the office is lost
-        if os.geteuid() != 0:
-            self.skipTest("only root can give files away")
-        os.chmod(self.folder, 0o755)
+        super().setUp()
         self.cluster = unpack_sites(self, f"{COMMITS[self.VERSION]}-takeover")
-        self.jambi = Site(self, "jambi", timezone="UTC")
+        self.office = Office(self, Bids(), Link(self.cluster), tebo=Site(self, "tebo", database=False))  # it is lost
+        self.jambi = self.office.jambi
         self.said = json.loads(self.for_this_server("said.json"))
         self.path(f"{self.jambi.config_dir}/takeover.state", self.for_this_server("takeover.state"))
         self.cluster.start("jambi")
@@ -59,15 +58,15 @@ class Of050(ShortfallCase):
 
     def continue_it(self):
         """It ends as the release itself has ended it, and the office can work."""
-        done = self.take_over(self.jambi, *LOST).json()
+        done = self.office.take_over(self.jambi, *LOST).json()
         self.assertEqual(without_new_keys(done, self.said["answer"]), self.said["answer"])
         self.assertEqual(stock_of(self.jambi), self.said["stock"])
-        self.assertEqual(self.unreadable(), [1, 2, 3, 4])
-        self.type_all(one["command"] for one in done["shortfall"]["spoiled"])
-        self.assertEqual(self.unreadable(), [])
+        self.assertEqual(self.office.application.unreadable(self.jambi), [1, 2, 3, 4])
+        self.office.type_all(one["command"] for one in done["shortfall"]["spoiled"])
+        self.assertEqual(self.office.application.unreadable(self.jambi), [])
         self.jambi.agent.start(wait=False)
         self.jambi.upload("new.doc", b"bid 7")
-        self.wait_recorded(self.jambi, level=False)
+        wait_recorded(self.jambi, level=False)
 
     def test_what_was_restored_stays(self):
         self.unpack_what_was_restored()
@@ -87,25 +86,20 @@ class Of070(Of050):
     VERSION = "0.7.0"
 
 
-class Freeze(ShortfallCase):
-    CERTIFICATES = False  # they would grow old
-    no_configuration, interrupt = HomeCase.no_configuration, HomeCase.interrupt
-
-    def setUp(self):
-        self.commit = os.environ["KEMBAR_FREEZE"]
-        self.enterContext(using(programs_of(self.commit)))
-        super().setUp()
-
+class Freeze(PgTest):
     def freeze(self):
-        cluster, jambi, example = self.cluster, self.jambi, self.path("example")
-        self.start_agents()
-        self.wait_safe()
-        self.of_files.stop()
-        self.run_job()
-        self.wait_equal("postgres")
-        self.lose_tebo()
+        commit = os.environ["KEMBAR_FREEZE"]
+        self.enterContext(using(programs_of(commit)))
+        office = Office(self, Bids(), direct_link(self, certificates=False))  # they would grow old
+        cluster, jambi, example = office.cluster, office.jambi, self.path("example")
+        office.start_split_agents()
+        wait_mirrored(cluster)
+        office.files_agent.stop()
+        office.application.run_job(office.tebo)
+        wait_no_difference(cluster.try_ctl, *office.tebo.rows_to_compare())
+        office.lose_tebo()
         cluster["tebo"].wipe()
-        self.interrupt(jambi, *LOST)
+        office.interrupt_takeover(jambi, *LOST)
 
         cluster["jambi"].terminate()
         shutil.copytree(cluster.folder, example)
@@ -117,13 +111,13 @@ class Freeze(ShortfallCase):
         times = {os.fsdecode(path): facts[-1] for path, facts in snapshot(jambi.dir).items()}
 
         cluster.start("jambi")
-        answer = self.take_over(jambi, *LOST).json()
+        answer = office.take_over(jambi, *LOST).json()
         texts["said.json"] = json.dumps({"answer": {key: answer[key] for key in KEPT}, "stock": stock_of(jambi),
                                          "times": times}, indent=1)
         texts.update({f"{node.name}/kembard.toml": read(node.config_path) for node in cluster})
         for name, text in texts.items():
             self.path(f"{example}/{name}", text.replace(cluster.folder, FOLDER).replace(self.folder, FOLDER))
-        pack(example, os.path.join(HERE, f"{self.commit}-takeover.tar.xz"))
+        pack(example, os.path.join(HERE, f"{commit}-takeover.tar.xz"))
 
 
 if __name__ == "__main__":

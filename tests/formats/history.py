@@ -154,7 +154,7 @@ settle_ms = 200
 exclude = ["**/*.part"]
 """)
 
-    def wait_captured(self):
+    def wait_log_equal(self):
         def equal():
             assert self.agent.running(), self.agent.log_tail()
             checks = (("postgres", "--dsn", self.server.dsn(DATABASE)), ("documents", "--dir", self.uploads))
@@ -167,7 +167,7 @@ exclude = ["**/*.part"]
         wait_for(what, lambda: any(map(fits, self.cluster.records())), 120)
 
     def note_moment(self):
-        self.wait_captured()
+        self.wait_log_equal()
         self.moments.append({"time": now(), "rows": rows_of(self.server, DATABASE), "files": files_of(self.uploads)})
 
     def play(self):
@@ -182,7 +182,7 @@ exclude = ["**/*.part"]
         self.configure_agent(MAPPING)
         self.agent.start()
         self.wait_record("the large object", lambda record: record["item"] == "large-object/4242/0")
-        self.wait_captured()
+        self.wait_log_equal()
         self.agent.terminate()  # an agent of format 1 looks at once for missing documents when it starts
         self.agent.start()
         wait_for("a missing document to count", lambda: observe(self.cluster, "jambi")["paket/3"][3] == 1, 120)
@@ -193,7 +193,7 @@ exclude = ["**/*.part"]
         self.write("uploads/paket/6/harga.xls", "harga")
         os.remove(os.path.join(self.uploads, "paket/2/kosong"))
         self.wait_record("the column", lambda one: one["item"] == "schema/pre-data" and b"bawaan" in payload_of(one))
-        self.wait_captured()
+        self.wait_log_equal()
         self.agent.terminate()
         self.play_sites()
         self.configure_agent(MAPPING + LATER_RULE)

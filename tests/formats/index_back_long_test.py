@@ -8,17 +8,14 @@ from pathlib import Path
 from cluster import BIN, main
 from pg_case import DATABASE, CaptureTest
 from releases import COMMITS, programs_of, using
+from small_office import capture_database
 
 
 class IndexBack(CaptureTest):
     def test_down_and_up_again(self):
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, "CREATE TABLE t AS SELECT generate_series(10001, 30000) AS id, 0 AS n;"
-                             "ALTER TABLE t ADD PRIMARY KEY (id)")
-        cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(cluster, server, mapping="")
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(
+            self, "CREATE TABLE t AS SELECT generate_series(10001, 30000) AS id, 0 AS n;"
+                  "ALTER TABLE t ADD PRIMARY KEY (id)")
         for name, programs in (("lama", programs_of(COMMITS["0.5.0"])), ("baru", BIN)):
             agent.stop()
             for node in cluster:

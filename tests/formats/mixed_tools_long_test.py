@@ -11,6 +11,7 @@ from cluster import BIN, main, wait_for
 from documents_case import DocumentsCase
 from notify_case import MailServer, NotifyCase, Webhook, mail_to, webhook_to
 from releases import COMMITS, programs_of, using
+from waits import wait_safe
 
 # Long enough for a warning to be sent, and for an alarm that has ended to be reported as over.
 MINUTES = (1, 1, 1, 16)
@@ -29,7 +30,7 @@ class MixedTools(NotifyCase, DocumentsCase):
         with using(programs):
             self.cluster = self.start_cluster("tebo", "jambi")
             self.cluster.append("lama", "isi")
-            wait_for("the log to be safe", lambda: self.cluster.status()["safe"])
+            wait_safe(self.cluster.status)
             self.configure(self.cluster, mail_to(self.mail.port))
             self.notify()
         self.assertEqual(len(self.mail.received), 1, "the weekly report")
@@ -38,7 +39,7 @@ class MixedTools(NotifyCase, DocumentsCase):
         """Without the notifier's own, which comes and goes with its runs."""
         return {one["id"] for one in self.cluster.status()["alarms"]} - {"undelivered"}
 
-    def wait_alarms(self, *ids):
+    def wait_only_alarms(self, *ids):
         wait_for(f"the alarms {ids}", lambda: self.alarms() == set(ids), 120)
 
     def new_mail(self, programs, code=0):
@@ -64,7 +65,7 @@ class MixedTools(NotifyCase, DocumentsCase):
         with using(nodes):
             self.cluster["jambi"].start()
         self.cluster.wait_level()
-        self.wait_alarms()
+        self.wait_only_alarms()
         [end] = self.new_mail(notifier)
         self.assertIn("OVER since", end)
         self.assertNotIn("CRITICAL", end)
@@ -116,7 +117,7 @@ class MixedTools(NotifyCase, DocumentsCase):
             self.cluster["jambi"].terminate()
             self.cluster["jambi"].start()
             self.agent = self.start_agent(self.cluster, "canary_every_s = 1")
-        self.wait_alarms(*LASTING)
+        self.wait_only_alarms(*LASTING)
         chat = self.serve(Webhook)
         chat.status = 500
         self.configure(self.cluster, mail_to(self.mail.port) + webhook_to(chat))
@@ -133,7 +134,7 @@ class MixedTools(NotifyCase, DocumentsCase):
                 one["item"].startswith("progress/") and datetime.datetime.fromisoformat(one["time"]) > now
                 for one in self.cluster.records()), 120)
             self.cluster.wait_level()
-            self.wait_alarms(*LASTING)
+            self.wait_only_alarms(*LASTING)
             self.assertEqual(self.new_mail(notifier, code=1), [], f"after the upgrade of {daemon.name}")
 
     def test_the_notifier_is_upgraded_first(self):

@@ -9,25 +9,27 @@ import time
 
 from cluster import main, wait_for
 from documents_case import DocumentsCase
-from home_case import HomeCase
+from local_office import Office
+from office_applications import HashedBids
+from pg_case import PgTest
 from releases import COMMITS, programs_of, using
+from waits import wait_mirrored, wait_safe
 
 
 class OldAgentTest(DocumentsCase):
-    def wait_safe(self, cluster):
-        status = wait_for("the log to be safe", lambda: (lambda seen: seen["safe"] and seen)(cluster.status()), 40)
-        return datetime.datetime.fromisoformat(status["safe_until"]).timestamp()
+    def safe_until(self, cluster):
+        return datetime.datetime.fromisoformat(wait_safe(cluster.status, 40)["safe_until"]).timestamp()
 
     def test_an_old_agent_and_then_a_new_one(self):
         cluster = self.start_cluster("tebo", "jambi")
         self.write("paket/1/a.pdf", b"isi")
         with using(programs_of("b027521b")):
             agent = self.start_agent(cluster, "canary_every_s = 1")
-        self.assertLess(self.wait_safe(cluster), time.time() - 300)
+        self.assertLess(self.safe_until(cluster), time.time() - 300)
         agent.terminate()
         upgraded = time.time()
         agent.start()
-        wait_for("an exact moment", lambda: self.wait_safe(cluster) > upgraded)
+        wait_for("an exact moment", lambda: self.safe_until(cluster) > upgraded)
 
     def test_old_nodes_and_a_new_agent(self):
         old = programs_of("b027521b")
@@ -38,23 +40,24 @@ class OldAgentTest(DocumentsCase):
         self.start_agent(cluster, "canary_every_s = 1")
         self.identical(cluster)
         wait_for("the source", lambda: cluster.status()["sources"])
-        self.assertLess(self.wait_safe(cluster), time.time() - 300)
+        self.assertLess(self.safe_until(cluster), time.time() - 300)
         with using(old):
             wait_for("the old check to be content", lambda: cluster.try_ctl("check").code == 0)
 
 
-class OldAgentAtTheGate(HomeCase):
+class OldAgentAtTheGate(PgTest):
     VERSION = "0.4.0"
 
-    def start_agents(self):
-        with using(programs_of(COMMITS[self.VERSION])):
-            super().start_agents()
-
     def test_a_bid_of_the_meantime_comes_too(self):
-        self.interrupt(self.jambi)
-        self.bid(self.tebo, 2, 101)
-        self.assertEqual(self.take_over(self.jambi).json()["losses"], [])
-        self.assertEqual(self.new_bids(self.jambi), ([101], [101]))
+        bids = HashedBids()
+        office = Office(self, bids)
+        with using(programs_of(COMMITS[self.VERSION])):
+            office.start_split_agents()
+        wait_mirrored(office.cluster)
+        office.interrupt_takeover(office.jambi)
+        bids.bid(office.tebo, 2, 101)
+        self.assertEqual(office.take_over(office.jambi).json()["losses"], [])
+        self.assertEqual(bids.new_bids(office.jambi), ([101], [101]))
 
 
 class AgentOf050AtTheGate(OldAgentAtTheGate):

@@ -58,7 +58,7 @@ class OwnProgramTest(ProofCase):
         self.assertEqual(cluster.ctl("package", "history", "1").out.count("put (ignored)"), 3)
         self.put("paket/2", "transaction/19")
         self.assertNotIn("ignored", cluster.ctl("package", "history", "2").out)
-        proven = self.verified(self.prove("paket/1"))
+        proven = self.proofs.verified(self.proofs.prove("paket/1"))
         self.assertCountEqual([one["item"] for one in proven["items"]], ["transaction/17", "table/harga.csv"])
         # The index fits the log, and an ignored record is no document.
         verified = cluster.ctl("verify").out

@@ -5,7 +5,8 @@
 import os
 
 from cluster import BIN, main, wait_for
-from release_case import SHORT_WAIT, ReleaseCase
+from content_releases import SHORT_WAIT
+from release_case import ReleaseCase
 from releases import COMMITS, programs_of, using
 
 MIB = 1 << 20
@@ -42,8 +43,8 @@ class RoomVersionsTest(ReleaseCase):
         self.set_quota(40)
         jambi.reload()
         self.remove()
-        self.carry_out()
-        self.wait_erased(self.dump)
+        self.releases.carry_out()
+        self.releases.wait_erased(self.dump)
         for node in self.cluster:
             self.assertNotRegex(node.log_tail(1000), "message_refused|level=error.*link")
 

@@ -46,7 +46,7 @@ class SummariesBack(PgTest):
             counts = self.cluster.node_status(site)["packages"] or {}
             return {state: counts.get(state) for state in wanted} == wanted
 
-        self.office.wait_captured()
+        self.office.wait_log_equal()
         for site in self.cluster.nodes:
             wait_for(f"{site} to count {wanted}", lambda: counted(site), 120)
             packages = wait_for(f"{site} to list {incomplete} as incomplete", lambda: listed(site), 120)

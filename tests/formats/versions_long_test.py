@@ -34,7 +34,7 @@ class VersionsTest(PgTest):
         office.write(f"uploads/paket/1/{name}.pdf", name * 300_000)
         office.server.sql(history.DATABASE,
                           f"INSERT INTO dokumen SELECT max(dok_id) + 1, 1, 'paket/1/{name}.pdf' FROM dokumen")
-        office.wait_captured()
+        office.wait_log_equal()
         cluster = office.cluster
         mirror = next(node["name"] for node in cluster.status()["nodes"] if node["role"] == "mirror")
         cluster.ctl("--yes", "restore", "postgres", "--at", mirror, "--dsn", office.server.create_database(name))
@@ -120,7 +120,7 @@ class VersionsTest(PgTest):
         self.agents.append(standby)
         with using(old):
             standby.start()
-        self.wait_standby(office)
+        self.wait_standby_equal(office)
         in_use = kembard(cluster["tebo"], "--migrate")
         self.assert_one_line_error(in_use, "in use", code=1)
         self.assertIn("FIX  data format 1", kembard(cluster["tebo"], "--check").out)
@@ -144,13 +144,13 @@ class VersionsTest(PgTest):
         office.agent.start()
         standby.start()
         self.work(office, "sesudah")
-        self.wait_standby(office)
+        self.wait_standby_equal(office)
         # Only the slot still had this version. A new copy would have missed it.
         self.assertIn("sementara", cluster.ctl("--output", "json", "log", "read").out)
         self.assertEqual(office.agent.metric("kembar_agent_slots_lost_total"), 0)
         self.assertEqual([entry["node"] for entry in cluster.ctl_json("quarantine", "list")], ["tebo"])
 
-    def wait_standby(self, office):
+    def wait_standby_equal(self, office):
         def equal():
             rows = [office.server.try_sql(name, "SELECT * FROM paket, dokumen ORDER BY 1, dok_id").out
                     for name in (history.DATABASE, "siaga")]

@@ -9,10 +9,11 @@ import types
 import unittest
 import uuid
 
-from cluster import program, run, wait_for
+from cluster import program, run
 from documents_case import DocumentsCase, read
 from s3_servers import start_s3
 from takeover_case import TakeoverCase
+from waits import wait_initial_sync, wait_recorded
 
 
 class Archive:
@@ -130,8 +131,8 @@ class OfficeFromArchive(WithBucket, TakeoverCase):
         archive = self.new_archive()
         archive.run(self.cluster)
         self.store_bid(self.tebo)
-        self.wait_recorded(self.tebo)
-        wait_for("a moment", lambda: self.cluster.node_status("jambi")["data_until"], 60)
+        wait_recorded(self.tebo)
+        wait_initial_sync(self.cluster)
         self.cluster.wait_level()
         last = archive.run(self.cluster, "--at", "jambi")
         self.assertEqual(last["signed_records"], last["records"])

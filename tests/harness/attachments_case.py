@@ -7,7 +7,8 @@ import os
 
 from cluster import program, run, wait_for
 from documents_case import DocumentsAgent, DocumentsCase, read
-from pg_case import DATABASE, HERE, OFTEN, CaptureTest, LogTail
+from local_office import OFTEN_KEYS, attach
+from pg_case import DATABASE, HERE, CaptureTest
 
 BASE = "/home/file/file_prod/"
 FILES = f"""
@@ -41,19 +42,17 @@ class AttachmentsCase(CaptureTest, DocumentsCase):
         self.shipped = read(self.mapping()).decode()
         self.agent = DocumentsAgent("uji", self.path("agent"))
         self.agents.append(self.agent)
-        self.agent.server, self.agent.database, self.agent.cluster = self.server, DATABASE, self.cluster
-        self.agent.tail = LogTail(self.cluster)
+        attach(self.agent, self.cluster, self.server)
 
     def sql(self, text):
         return self.server.sql(DATABASE, text)
 
     def use_mapping(self, text):
         """Starts the agent with this mapping, or lets it read the mapping again."""
-        often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
         self.agent.write_config(
             self.cluster, self.uploads, "canary_every_s = 0\n", text,
             f'[postgres]\nname = "uji"\ndsn = "{self.server.dsn(DATABASE, user="kembar")}"\n'
-            f'mapping = "mapping.toml"\n{often}')
+            f'mapping = "mapping.toml"\n{OFTEN_KEYS}')
         if self.agent.running():
             self.agent.reload()
         else:
@@ -73,7 +72,11 @@ class AttachmentsCase(CaptureTest, DocumentsCase):
         self.sql("INSERT INTO dok_penawaran (dok_id, psr_id, dok_id_attachment) VALUES " +
                  ", ".join(f"({number * 100 + package}, {package}, {number})" for package in packages))
 
-    def wait_states(self, states, seconds=60, poll_s=0.2):
+    def wait_rows_and_files(self):
+        self.wait_captured(self.agent)
+        self.identical(self.cluster)
+
+    def wait_packages(self, states, seconds=60, poll_s=0.2):
         """`states` are those of the packages 1, 2, 3… Both sites must say them, and count them."""
         seen = {}
 

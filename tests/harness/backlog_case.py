@@ -8,6 +8,7 @@ import re
 from attachments_case import BASE, FILES, AttachmentsCase
 from cluster import Node, wait_for
 from pg_case import DATABASE
+from waits import wait_safe
 
 MB = 1_000_000
 REPAIRS = r"(?i)takeover|retire|find the fault|doctor|missing(?! data)|nowhere|incomplete|ask the committee"
@@ -22,10 +23,7 @@ class BacklogCase(AttachmentsCase):
             f'[postgres]\nname = "uji"\ndsn = "{self.server.dsn(DATABASE, user="kembar")}"\nmapping = "{mapping}"\n'
             'slot = "kembar_uji"\npublication = "kembar_uji"\nset_replica_identity = true\n'
             f'[documents]\nname = "uji"\ndir = "{self.uploads}"\nmapping = "{mapping}"\n{documents}').start()
-        self.wait_safe()
-
-    def wait_safe(self) -> None:
-        wait_for("Safe", lambda: self.cluster.status()["safe"], 120, poll_s=1)
+        wait_safe(self.cluster.status, 120, poll_s=1)
 
     def limit_link(self, blobs: str) -> None:
         limit = f'[[link_limit]]\nfrom = "00:00"\nto = "00:00"\ncatch_up = "1MiB"\nblobs = "{blobs}"\n'

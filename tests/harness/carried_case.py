@@ -5,10 +5,11 @@ import shlex
 import shutil
 
 from cluster import free_port, wait_for
+from content_releases import SHORT_WAIT
 from documents_case import snapshot
 from printed import INSTALL, printed
 from proxy import Proxy
-from release_case import SHORT_WAIT, ReleaseCase
+from release_case import ReleaseCase
 
 TRICKLE = 1024  # bytes a second: the records pass, and hardly any content
 

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Common parts of the tests about the watch of the catalog."""
-import datetime
 import re
 import time
 
@@ -9,6 +8,7 @@ from pg_case import DATABASE
 from pg_server import IMPLICIT_CASTS
 from pg_session import ask, open_session
 from takeover_case import TakeoverCase
+from waits import wait_recovery_point
 
 MOVE = ("BEGIN; CREATE TABLE arsip (LIKE asal INCLUDING ALL); INSERT INTO arsip SELECT * FROM asal WHERE id < 5;"
         "DELETE FROM asal WHERE id < 5; COMMIT")
@@ -19,6 +19,7 @@ class CatalogCase(TakeoverCase):
 
     def setUp(self):
         super().setUp()
+        self.office.takeover_options = ["--trust-schema"]  # only a superuser may create these casts
         agent = self.tebo.agent
         agent.stop()
         self.tebo.server.admin.sql(DATABASE, IMPLICIT_CASTS)
@@ -31,20 +32,15 @@ class CatalogCase(TakeoverCase):
         agent.start()
         self.pass_moment()
 
-    def words(self, site, *more):
-        return super().words(site, "--trust-schema", *more)  # only a superuser may create these casts
-
     def sql(self, text):
         return self.tebo.server.sql(DATABASE, text)
 
     def pass_moment(self, meanwhile="SELECT 1"):
-        def moment():
+        def status():
             self.sql(meanwhile)
-            until = self.cluster.try_ctl("--output", "json", "status").json()["safe_until"]
-            return datetime.datetime.fromisoformat(until).timestamp() if until else 0
+            return self.cluster.try_ctl("--output", "json", "status").json()
 
-        now = time.time()
-        wait_for("the moment", lambda: moment() > now + 1, 150, poll_s=0.2)
+        wait_recovery_point(status, time.time() + 1, 150, poll_s=0.2)
 
     def lose_after(self, sql):
         """An open transaction keeps the agent from copying a table."""

@@ -1,17 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """An office whose application can leave the database or the folder that the agent captures."""
-import datetime
 import os
 import time
 
 from attachments_case import FILES, AttachmentsCase
 from cluster import say, wait_for
+from waits import seconds_of, wait_safe_after
 
 ALARM = "source-in-doubt"
-
-
-def seconds_of(text):
-    return datetime.datetime.fromisoformat(text).timestamp() if text else 0
 
 
 class DoubtCase(AttachmentsCase):
@@ -21,7 +17,7 @@ class DoubtCase(AttachmentsCase):
         for number in range(1, packages + 1):
             self.bid(number, number)
         self.use_mapping(self.shipped + FILES)
-        self.wait_safe_now()
+        self.wait_safe_without_doubt()
 
     def save(self, path, content=b"isi"):
         """As an application does it: the file has the present time."""
@@ -43,16 +39,14 @@ class DoubtCase(AttachmentsCase):
     def recovery_point(self):
         return seconds_of(self.cluster.status()["safe_until"])
 
-    def wait_safe_now(self, after=0):
+    def wait_safe_without_doubt(self, after=0):
         """Waits until the recovery point is `after` seconds beyond now. No doubt may come meanwhile."""
-        due = time.time() + after
+        def status():
+            seen = self.cluster.status()
+            self.assertNotIn(ALARM, [alarm["id"] for alarm in seen["alarms"]])
+            return seen
 
-        def reached():
-            status = self.cluster.status()
-            self.assertNotIn(ALARM, [alarm["id"] for alarm in status["alarms"]])
-            return status["safe"] and seconds_of(status["safe_until"]) > due
-
-        wait_for("the recovery point to advance", reached, 90 + after, 0.5)
+        wait_safe_after(status, time.time() + after, 90 + after, 0.5)
 
     def wait_doubt(self, source, first, third_done):
         """`first` is a time before the first lone bid. The third one must never be called safe."""
@@ -66,12 +60,3 @@ class DoubtCase(AttachmentsCase):
         self.assertEqual(alarm["severity"], "critical")
         self.assertTrue(alarm["text"].startswith(source + ":"), alarm)
         self.assertTrue(0 < self.recovery_point() < first)
-
-    def wait_reports(self, count=2):
-        """Waits until the running agent has reported so many times for each source."""
-        def newest():
-            return [one["last_index"] for one in self.cluster.status()["sources"]]
-
-        for _ in range(count):
-            before = max(newest())
-            wait_for("a report", lambda before=before: min(newest()) > before, 90)

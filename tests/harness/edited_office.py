@@ -68,7 +68,7 @@ class EditedOffice(contextlib.ExitStack):
     def wait(self, what, predicate):
         wait_for(what, predicate, RUN_S, poll_s=0.3)
 
-    def wait_recorded(self, application, deletions=True):
+    def wait_edits_recorded(self, application, deletions=True):
         """Until the log has all rows and files. Without `deletions`, it may still have files that are gone."""
         self._marks += 1
         self.sql(f"INSERT INTO mark VALUES ({self._marks});")

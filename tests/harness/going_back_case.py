@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """An office with enough files for an incident, whose takeover goes back to an earlier moment."""
-import datetime
 import os
 import shutil
 import time
 
 from cluster import wait_for
-from takeover_case import USER, TakeoverCase
+from office_applications import USER
+from takeover_case import TakeoverCase
+from waits import wait_recorded, wait_safe_after
 
 FILES = 120
 
@@ -27,7 +28,7 @@ class GoingBackCase(TakeoverCase):
         """Returns the sums of the good office."""
         for name in (".pdf", ".doc"):
             self.write(self.tebo, name)
-        self.wait_recorded(self.tebo)
+        wait_recorded(self.tebo)
         return self.tebo.sums()
 
     def encrypt(self):
@@ -56,13 +57,12 @@ class GoingBackCase(TakeoverCase):
 
     def assert_becomes_safe(self, site, sums, incidents):
         """The log has had so many incidents, and gets no further one."""
-        now = time.time()
+        def status():
+            seen = self.cluster.status()
+            self.assertEqual(len(self.incidents()), incidents, seen["alarms"])
+            return seen
 
-        def is_safe():
-            status = self.cluster.status()
-            self.assertEqual(len(self.incidents()), incidents, status["alarms"])
-            return status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > now
-        wait_for("the office to be safe", is_safe, 90, poll_s=1)
-        self.wait_recorded(site)
+        wait_safe_after(status, time.time(), 90, poll_s=1)
+        wait_recorded(site)
         self.assert_has(site, sums)
         self.assertEqual([one["open"] for one in self.incidents()], [False] * incidents)

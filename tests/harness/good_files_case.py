@@ -2,8 +2,9 @@
 """An office whose rows name their files, and that takes further bids while ransomware encrypts them."""
 from cluster import wait_for
 from going_back_case import GoingBackCase
+from local_office import tree
 from pg_case import DATABASE
-from takeover_case import tree
+from waits import wait_no_difference
 
 
 class GoodFilesCase(GoingBackCase):
@@ -33,7 +34,6 @@ class GoodFilesCase(GoingBackCase):
             tebo.server.sql(DATABASE, f"INSERT INTO paket (nama, berkas) VALUES ('bid', '{path}')")
             files[path] = tree(tebo.dir)[path]
         self.upload_recorded("paket/1/late.bin")
-        wait_for("the rows", lambda: self.cluster.try_ctl(
-            "compare", "postgres", "--dsn", tebo.server.dsn(DATABASE), "--as-of", "newest").code == 0, 60)
+        wait_no_difference(self.cluster.try_ctl, *tebo.rows_to_compare(), "--as-of", "newest")
         self.cluster.wait_level()
         return *tebo.sums()[:2], files

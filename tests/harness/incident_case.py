@@ -3,30 +3,15 @@
 warm copies of both at the mirror."""
 import os
 
-from cluster import LOG, Agent, wait_for
+from cluster import LOG, wait_for
 from documents_case import snapshot
-from pg_case import DATABASE, OFTEN, CaptureTest, LogTail
+from local_office import QUICK_KEYS, Office, Site
+from office_links import direct_link
+from pg_case import DATABASE, CaptureTest
+from small_office import Offers
+from waits import wait_alarm, wait_metric
 
 STANDBY = "siaga"
-TABLES = """
-CREATE TABLE paket (id serial PRIMARY KEY, nama text NOT NULL, pagu numeric(20,2));
-CREATE TABLE tawaran (id serial PRIMARY KEY, paket_id int, harga numeric);
-INSERT INTO paket (nama, pagu) SELECT 'Jalan ' || n, 1000000 FROM generate_series(1, 30) n;
-INSERT INTO tawaran (paket_id, harga) SELECT n % 30 + 1, n FROM generate_series(1, 450) n;"""
-MAPPING = """
-[[package]]
-table = "public.paket"
-prefix = "paket/"
-title = "nama"
-value = "pagu"
-[[member]]
-table = "public.tawaran"
-column = "paket_id"
-parent = "public.paket"
-[[document]]
-path = "paket/{key}/**"
-package = "paket/{key}"
-"""
 FILES = 120
 
 
@@ -41,33 +26,26 @@ def contents(folder):
 class IncidentCase(CaptureTest):
     def open_office(self, database=True, files=True, more=""):
         """`more`: statements that add to the database before its first copy."""
-        self.cluster = self.start_cluster("tebo", "jambi")
-        self.uploads, self.warm = self.path("uploads"), self.path("warm")
+        tebo, jambi = Site(self, "tebo", "epns", database=database), Site(self, "jambi", "siaga", database=database)
+        office = Office(self, Offers(more), direct_link(self, certificates=False), tebo, jambi)
+        self.cluster, self.server, self.there = office.cluster, tebo.server, jambi.server
+        self.agent, self.sink, self.uploads, self.warm = tebo.agent, jambi.agent, tebo.dir, jambi.dir
         os.makedirs(self.uploads, exist_ok=True)
         os.mkdir(self.warm)
-        mapping = self.path("mapping.toml", MAPPING)
-        self.agent, self.sink = Agent("epns", self.path("agent")), Agent("siaga", self.path("sink"))
-        self.agents += [self.agent, self.sink]
         source = sink = ""
         if database:
-            self.server, self.there = self.start_server(), self.start_server("there")
-            self.server.create_database(DATABASE)
-            self.sql(TABLES + more)
-            self.agent.server, self.agent.database, self.agent.cluster = self.server, DATABASE, self.cluster
-            self.agent.tail = LogTail(self.cluster)
-            source += (f'[postgres]\nname = "epns"\ndsn = "{self.server.dsn(DATABASE, user="kembar")}"\n'
-                       f'mapping = "{mapping}"\n' + "".join(f"{key} = {value}\n" for key, value in OFTEN.items()))
+            source += office.rows_section(password=None)
             sink += f'[sink]\ndsn = "{self.there.create_database(STANDBY)}"\nat = "jambi"\n'
         if files:
             for number in range(FILES):
                 self.upload(f"paket/{number % 12 + 1}/{number}.pdf", f"dokumen {number:04}")
-            source += f'[documents]\nname = "berkas"\ndir = "{self.uploads}"\nsettle_ms = 200\nmapping = "{mapping}"\n'
+            source += office.files_section(office.mapping_key() + QUICK_KEYS, "berkas")
             sink += f'[documents_sink]\ndir = "{self.warm}"\nat = "jambi"\n'
-        self.agent.write_sections(self.cluster, source).start()
+        office.start_agent(source)
         if database:
             self.wait_captured(self.agent)
         if files:
-            wait_for("the files in the log", lambda: (self.agent.metric("kembar_agent_documents_files") or 0) > FILES)
+            wait_metric(self.agent, "kembar_agent_documents_files", lambda count: count > FILES)
         self.sink.write_sections(self.cluster, sink).start()
         if database:
             self.wait_standby(self.rows(self.server, DATABASE))
@@ -114,10 +92,7 @@ class IncidentCase(CaptureTest):
     def close(self, incident):
         self.cluster.ctl("--yes", "incident", "close", incident["id"], "--reason", "disengaja")
 
-    def wait_alarm(self, node, condition):
+    def wait_critical(self, node, condition):
         """Waits until that node itself raises the alarm, and returns its text."""
-        def raised():
-            alarms = (self.cluster.status(node) or {}).get("alarms", [])
-            return next((one for one in alarms if one["id"] == condition and one["severity"] == "critical"), None)
-
-        return wait_for(f"the alarm {condition} at {node}", raised, 60)["text"]
+        return wait_alarm(lambda: self.cluster.status(node) or {}, condition,
+                          holds=lambda alarm: alarm["severity"] == "critical")["text"]

@@ -55,10 +55,10 @@ class LightHubCase(ProvinceCase):
             for office in offices:
                 self.record(office)
         for node in self.nodes:
-            self.wait_whole(node)
+            self.wait_offices_safe(node)
             wait_all_sent(node)
 
-    def wait_whole(self, node):
+    def wait_offices_safe(self, node):
         """Until this node calls all its offices Safe, and their packages complete."""
         def whole():
             assert node.running(), node.log_tail()

@@ -5,7 +5,6 @@ its service. Jambi has a warm directory. The application syncs no upload, and th
 import collections
 import concurrent.futures
 import contextlib
-import datetime
 import hashlib
 import itertools
 import os
@@ -18,6 +17,7 @@ from cluster import Agent, say, wait_for
 from pg_case import DATABASE, CaptureTest
 from pg_server import PgServer, SqlError
 from power import Computer, cut
+from waits import seconds_of, wait_recovery_point
 
 SCHEMA = """
 CREATE TABLE konten (id int PRIMARY KEY, jalur text, ukuran int, sidik text);
@@ -152,12 +152,10 @@ class PowerCase(CaptureTest):
     # -- the judge
 
     def moment(self):
-        stated = self.cluster.status()["safe_until"]
-        return datetime.datetime.fromisoformat(stated).timestamp() if stated else 0
+        return seconds_of(self.cluster.status()["safe_until"])
 
     def moment_passes(self):
-        now = time.time()
-        return wait_for("the moment to pass", lambda: (moment := self.moment()) > now and moment, 120)
+        return seconds_of(wait_recovery_point(self.cluster.status, time.time(), 120)["safe_until"])
 
     def cut_during_work(self, *sites):
         with self.steady_uploads():

@@ -4,8 +4,9 @@ import base64
 import os
 from unittest import mock
 
-from cluster import SOURCE, program, run
+from cluster import SOURCE, run
 from documents_case import DocumentsCase, read
+from proofs import Proofs
 
 
 def contents_of(proof):
@@ -15,7 +16,21 @@ def contents_of(proof):
                                   if words[0] in (b"record", b"checkpoint"))
 
 
+def write_at_once(test, path, content, mode=0o640):
+    """In one step, so that a slow machine cannot add a version that is half written."""
+    target = os.path.join(test.uploads, path)
+    os.makedirs(os.path.dirname(target), exist_ok=True)
+    os.replace(DocumentsCase.write(test, "../next", content, mode), target)
+
+
 class ProofCase(DocumentsCase):
+    cluster = None
+    write = write_at_once
+
+    @property
+    def proofs(self):
+        return Proofs(self, self.cluster)
+
     def start_institutions(self, grants="", **options):
         """Tebo and Jambi. Commands are typed by a person of Tebo, who may also administer at Jambi. `grants`: more
         lines of Tebo's access.toml."""
@@ -41,40 +56,3 @@ class ProofCase(DocumentsCase):
         cluster.start()
         cluster.create_log("tebo")
         return cluster
-
-    def write(self, path, content, mode=0o640):
-        """In one step, so that a slow machine cannot add a version that is half written."""
-        target = os.path.join(self.uploads, path)
-        os.makedirs(os.path.dirname(target), exist_ok=True)
-        os.replace(super().write("../next", content, mode), target)
-
-    def try_prove(self, package, *options, name="paket.proof"):
-        return self.cluster.try_ctl("prove", "--package", package, "--to", self.path(name), *options, seconds=120)
-
-    def prove(self, package, *options, name="paket.proof"):
-        """Writes the proof, and then the keys. Returns the path of the proof."""
-        done = self.try_prove(package, "--timeout", "90", *options, name=name)
-        self.assertEqual(done.code, 0, str(done))
-        self.path("keys.txt", self.cluster.ctl("checkpoint", "--keys").out)
-        return self.path(name)
-
-    def try_verify(self, proof, *options, keys="keys.txt", language="en"):
-        """As an auditor, who has no node and no certificate."""
-        return run(program("kembarctl"), "verify-proof", proof, "--keys", self.path(keys), *options,
-                   env={"KEMBAR_LANG": language, "KEMBAR_TLS_CERT": "", "KEMBAR_TLS_CA": ""})
-
-    def verified(self, proof, *options):
-        done = self.try_verify(proof, "--output", "json", *options)
-        self.assertEqual(done.code, 0, str(done))
-        return done.json()
-
-    def has(self, proof, content):
-        """Whether the proof shows that a file with this content belonged to its package."""
-        done = self.try_verify(proof, "--output", "json", "--file", self.path("in hand", content))
-        self.assertEqual((done.json()["holds"], done.code), (True, 0 if done.json()["file"]["belonged"] else 1), done)
-        return done.code == 0
-
-    def told(self, proof):
-        """For each document: its state, and the way and the end of each version."""
-        return {one["path"]: (one["state"], [(version["way"], version["end"]) for version in one["versions"]])
-                for one in self.verified(proof)["documents"]}

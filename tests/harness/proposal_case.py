@@ -7,7 +7,8 @@ import urllib.parse
 
 from cluster import PATIENCE, program, run, wait_for
 from documents_case import DocumentsAgent, DocumentsCase, read, snapshot
-from pg_case import DATABASE, OFTEN, CaptureTest
+from local_office import OFTEN_KEYS
+from pg_case import DATABASE, CaptureTest
 
 READER = """CREATE ROLE pembaca LOGIN;
 DO $$ DECLARE s name; BEGIN FOR s IN SELECT nspname FROM pg_namespace WHERE nspname !~ '^(pg_|information)' LOOP
@@ -63,11 +64,10 @@ class ProposalCase(CaptureTest, DocumentsCase):
         self.cluster = self.start_cluster("tebo", "jambi")
         self.agent = DocumentsAgent("uji", self.path("agent"))
         self.agents.append(self.agent)
-        often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
         self.agent.write_config(
             self.cluster, self.uploads, "canary_every_s = 0\n", mapping,
             f'[postgres]\nname = "uji"\ndsn = "{self.server.dsn(DATABASE, user="kembar")}"\n'
-            f'mapping = "mapping.toml"\n{often}').start()
+            f'mapping = "mapping.toml"\n{OFTEN_KEYS}').start()
         self.wait_incomplete(set(), state)
 
     def wait_incomplete(self, incomplete, others="complete"):

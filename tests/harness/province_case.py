@@ -69,7 +69,7 @@ class ProvinceCase(InitCase):
     def safe_at_hub(self):
         return {log for log, safe in by_log(self.hub.get("/metrics")[1], "safe").items() if safe}
 
-    def wait_safe(self, *offices, seconds=90):
+    def wait_safe_at_hub(self, *offices, seconds=90):
         """Until the hub calls exactly these safe."""
         names = {office.name for office in offices}
         wait_for(f"the hub to call {names} safe", lambda: self.safe_at_hub() == names, seconds, poll_s=0.3)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nodes whose links go through proxies."""
-from cluster import HANG_S, ClusterTest, free_port
-from proxy import Proxy
+from cluster import HANG_S, ClusterTest
+from office_links import proxied_link
 
 SOURCE = "office"
 
@@ -9,16 +9,7 @@ SOURCE = "office"
 class ProxiedTest(ClusterTest):
     def start_proxied(self, bytes_per_s=0):
         """tebo and jambi with one link through a proxy. jambi dials, so `backward` carries tebo's messages."""
-        cluster = self.make_cluster("tebo", "jambi")
-        tebo, jambi = cluster["tebo"], cluster["jambi"]
-        proxy = Proxy(free_port(), tebo.address)
-        self.addCleanup(proxy.stop)
-        proxy.forward.bytes_per_s = proxy.backward.bytes_per_s = bytes_per_s
-        tebo.write_config([("jambi", "")])
-        jambi.write_config([("tebo", proxy.address)])
-        cluster.start()
-        cluster.create_log("tebo")
-        return cluster, proxy
+        return proxied_link(self, bytes_per_s, certificates=self.CERTIFICATES)
 
     def append(self, cluster, position, seconds=HANG_S):
         return cluster.append(f"item-{position}", f"content {position}", "--source", SOURCE, "--position",

@@ -6,8 +6,10 @@ import shutil
 import subprocess
 
 from cluster import die_with_parent, program
+from local_office import tree
+from office_applications import USER
 from pg_case import DATABASE
-from takeover_case import USER, TakeoverCase, tree
+from takeover_case import TakeoverCase
 
 AGREED = ("--set-aside", DATABASE)
 CATALOG = """SELECT concat_ws(' ', oid, datname, datallowconn) FROM pg_database

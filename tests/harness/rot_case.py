@@ -9,6 +9,7 @@ import shutil
 
 from cluster import payload_of, wait_for
 from documents_case import DocumentsCase, read, snapshot
+from waits import wait_alarm
 
 DAMAGE_ALARMS = {"files-damaged", "data-damaged", "peer-damaged", "peer-trouble", "status-unreadable"}
 
@@ -58,8 +59,9 @@ class RotCase(DocumentsCase):
         status = self.cluster.status(node=node.name) or {"alarms": []}
         return {alarm["id"]: alarm for alarm in status["alarms"] if node.name in alarm["nodes"]}
 
-    def wait_alarm(self, node, name):
-        return wait_for(f"{name} at {node.name}", lambda: self.alarms(node).get(name))
+    def wait_own_alarm(self, node, name):
+        return wait_alarm(lambda: self.cluster.status(node.name) or {}, name,
+                          holds=lambda alarm: node.name in alarm["nodes"])
 
     def states(self, node):
         done = self.cluster.try_ctl("--output", "json", "package", "list", "--at", node.name)
@@ -70,7 +72,7 @@ class RotCase(DocumentsCase):
         return (len(states) == len(self.payloads) + len(self.documents) and set(states.values()) == {"complete"}
                 and not DAMAGE_ALARMS & set(self.alarms(node)))
 
-    def wait_whole(self, node):
+    def wait_intact(self, node):
         wait_for(f"{node.name} to be whole", lambda: self.is_whole(node), 60)
 
     def wait_scrubbed(self, node):

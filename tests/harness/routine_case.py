@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Common parts of the tests about what the agent does beside an application's daily work."""
-import datetime
 import os
 import time
 from pathlib import Path
@@ -8,6 +7,7 @@ from typing import Any
 
 from cluster import wait_for
 from pg_case import DATABASE, SLOT, CaptureTest
+from waits import seconds_of, wait_recovery_point
 
 # The real pg_dump, which notes each dump of the schema, and waits while the file `gate` exists.
 PG_DUMP = """#!/bin/sh
@@ -42,9 +42,7 @@ class RoutineCase(CaptureTest):
         return Path(self.agent.log_path).read_text(encoding="utf-8").count(words)
 
     def moment(self) -> float:
-        until = self.cluster.status()["safe_until"]
-        return datetime.datetime.fromisoformat(until).timestamp() if until else 0
+        return seconds_of(self.cluster.status()["safe_until"])
 
     def pass_moment(self) -> None:
-        now = time.time()
-        wait_for("a later moment", lambda: self.moment() > now, 90, poll_s=0.5)
+        wait_recovery_point(self.cluster.status, time.time(), 90, poll_s=0.5)

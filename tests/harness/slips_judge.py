@@ -18,8 +18,8 @@ import os
 import re
 from typing import NamedTuple
 
-from cluster import Awaited, wait_for
 from slips_offices import ADDRESS, OFFICES, UPLOADS, at_once
+from waits import wait_safe, wait_safe_after
 
 # A canary and a lock hold no data. A data directory changes all the time, so it is judged by its keys and its records.
 UNSEEN = re.compile(r".*/\.kembar-canary[^/]*|.*/rehearsal\.lock"
@@ -127,20 +127,16 @@ def _is_set_aside(name, before, after, said):
 
 
 def assert_safe(offices, since=None):
-    def wait_safe(office):
-        server = offices[offices.home[office]]
+    def check(office):
+        def status():
+            return offices[offices.home[office]].ask(f"--log {office} status") or {}
 
-        def safe():
-            status = server.ask(f"--log {office} status")
-            return status and status["safe"] and (
-                since is None or datetime.datetime.fromisoformat(status["safe_until"]) > since)
+        if since is None:
+            wait_safe(status, poll_s=0.5)
+        else:
+            wait_safe_after(status, since.timestamp(), poll_s=0.5)
 
-        try:
-            wait_for(f"{office} to be Safe", safe, poll_s=0.5)
-        except Awaited as late:
-            raise AssertionError(f"{late}\n{server.begin(f'kembarctl --log {office} status').end()[1]}") from None
-
-    at_once(wait_safe, OFFICES)
+    at_once(check, OFFICES)
 
 
 def assert_apart(offices):
@@ -163,7 +159,7 @@ def assert_well_after_restart(offices):
         [number] = server.sql(f"INSERT INTO tawaran SELECT max(id) + 1, 3, 'price 3 of {office}' FROM tawaran"
                               " RETURNING id")
         server.type(f"echo bid {number} of {office} | runuser -u daemon tee {UPLOADS}/paket/3/{number}.pdf")
-        offices.wait_recorded(office)
+        offices.wait_office_recorded(office)
 
     offices.restart()
     since = datetime.datetime.now(datetime.timezone.utc)

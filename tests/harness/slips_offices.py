@@ -256,7 +256,7 @@ class Offices:
             shutil.rmtree(self.mnt / "disk")
         (self.mnt / "disk").mkdir()
 
-    def wait_recorded(self, office):
+    def wait_office_recorded(self, office):
         """Waits until the log equals the office's database and uploads."""
         for what in ("postgres --dsn dbname=epns_prod", f"documents --dir {UPLOADS}"):
             line = f"kembarctl compare {what} --as-of newest"

@@ -3,10 +3,10 @@
 
 A step is a line "SERVER: COMMAND", a function of the offices, or a list of steps. A way to type gets the offices, the
 server and the line. It returns the exit code and the output."""
-import datetime
 import re
 import shlex
 import shutil
+import time
 
 from cluster import SOURCE, Awaited, run, wait_for
 from machine import CODE
@@ -14,6 +14,7 @@ from pg_server import bin_dir
 from s3_servers import ACCESS_KEY, SECRET_KEY, Minio
 from slips_judge import assert_safe
 from slips_offices import ADDRESS, OFFICES, UPLOADS
+from waits import wait_recovery_point
 
 AGENT_REFUSES = re.compile("level=error|nothing is recorded")
 
@@ -132,19 +133,13 @@ def spare(offices):
 
 
 def recorded(offices):
-    offices.wait_recorded("tebo")
+    offices.wait_office_recorded("tebo")
 
 
 def end_history_gap(offices):
     """The slot was dropped. A restart before the end of the copy would meet the same gap again."""
     tebo = offices["tebo"]
-    since = datetime.datetime.now(datetime.timezone.utc)
-
-    def copied():
-        status = tebo.ask("status")
-        return status and status["safe_until"] and datetime.datetime.fromisoformat(status["safe_until"]) > since
-
-    wait_for("a moment after the copy", copied, poll_s=0.5)
+    wait_recovery_point(lambda: tebo.ask("status") or {}, time.time(), poll_s=0.5)
     tebo.type("systemctl restart kembar-agent")
 
 

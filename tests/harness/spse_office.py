@@ -1,27 +1,28 @@
 # SPDX-License-Identifier: Apache-2.0
 """The demo's invented SPSE (deploy/sample/invented_spse.py) for the tests. Import its names from here.
 
-    class MyTest(SpseOfficeCase):       # a TakeoverCase: Tebo has 40 tenders with a bid each, and Jambi is empty
-        def test_it(self):
-            tender = self.spse.open_tenders[0]   # .package, .code, .title, .unit, .deadline, .file
-            bid = self.send_bid(self.tebo, tender)
+    office = open_spse_office(test)                    # Tebo has 40 tenders with a bid each, and Jambi is empty
+    tender = office.application.spse.open_tenders[0]   # .package, .code, .title, .unit, .deadline, .file
+    bid = office.application.send_bid(office.tebo, tender)
 """
 import datetime
 import os
-import shutil
 import sys
 import zoneinfo
 
-from cluster import SOURCE, wait_for
-from pg_case import DATABASE, MAPPINGS, OFTEN, LogTail
-from takeover_case import USER, Site, TakeoverCase
+from cluster import SOURCE
+from local_office import QUICK_KEYS, Office, Site
+from office_applications import Application
+from office_links import Link
+from pg_case import DATABASE, MAPPINGS, PgTest
+from waits import wait_initial_sync, wait_recorded
 
 SAMPLE = os.path.join(SOURCE, "deploy", "sample")
 sys.path.append(SAMPLE)
 
 from invented_spse import Bid, Spse, Tender, empty_office, title  # noqa: E402
 
-__all__ = ["Bid", "Spse", "SpseOfficeCase", "Tender", "empty_office", "mapping", "title"]
+__all__ = ["Bid", "Spse", "Tender", "empty_office", "mapping", "open_spse_office", "title"]
 
 
 def mapping() -> str:
@@ -33,33 +34,17 @@ def mapping() -> str:
     return text
 
 
-class SpseOfficeCase(TakeoverCase):
-    ZONE = "Asia/Jakarta"  # that of the schedules
-
-    def open_office(self, site: Site) -> None:
-        self.spse = Spse(datetime.datetime.now(zoneinfo.ZoneInfo(self.ZONE)))
+class SpseApplication(Application):
+    def __init__(self) -> None:
+        self.spse = Spse(datetime.datetime.now(zoneinfo.ZoneInfo("Asia/Jakarta")))  # the zone of the schedules
         self.bids = len(self.spse.tenders)
-        entries = [*self.spse.tenders, *map(self.spse.bid, range(1, self.bids + 1))]
-        os.makedirs(site.dir)
-        shutil.chown(site.dir, USER, USER)
-        for entry in entries:
-            site.upload(entry.file.path, entry.file.content)
-        site.server.create_database(DATABASE)
-        site.server.sql(DATABASE, empty_office() + "".join(entry.sql() for entry in entries))
-        self.start_office_agent(site)
-        wait_for("the initial sync to end", lambda: self.cluster.node_status("jambi")["data_until"], 120)
-        self.wait_recorded(site)
+        self.entries = [*self.spse.tenders, *map(self.spse.bid, range(1, self.bids + 1))]
+        super().__init__(empty_office() + "".join(entry.sql() for entry in self.entries), mapping())
 
-    def start_office_agent(self, site: Site) -> None:
-        rules = self.path("mapping.toml", mapping())
-        often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
-        agent = site.agent.write_sections(
-            self.cluster, f'[postgres]\nname = "spse"\nmapping = "{rules}"\n{often}'
-            f'dsn = "{site.server.dsn(DATABASE, user="kembar", password="rahasia")}"\n'
-            f'[documents]\nname = "file_prod"\ndir = "{site.dir}"\nmapping = "{rules}"\nsettle_ms = 200\n')
-        agent.server, agent.database, agent.cluster = site.server, DATABASE, self.cluster
-        agent.tail = LogTail(self.cluster)
-        self.wait_captured(agent.start())
+    def install(self, office: Office) -> None:
+        super().install(office)
+        for entry in self.entries:
+            office.tebo.upload(entry.file.path, entry.file.content)
 
     def send_bid(self, site: Site, tender: Tender | None = None, size: int | None = None) -> Bid:
         """As SPSE: first the file, and then the rows."""
@@ -69,5 +54,12 @@ class SpseOfficeCase(TakeoverCase):
         site.server.sql(DATABASE, bid.sql())
         return bid
 
-    def store_bid(self, site: Site) -> None:
-        self.send_bid(site)
+
+def open_spse_office(test: PgTest, link: Link | None = None) -> Office:
+    """Returns when both nodes have recorded it."""
+    office = Office(test, SpseApplication(), link)
+    test.wait_captured(office.start_agent(office.rows_section(),
+                                          office.files_section(office.mapping_key() + QUICK_KEYS)))
+    wait_initial_sync(office.cluster, 120)
+    wait_recorded(office.tebo)
+    return office

@@ -24,9 +24,9 @@ class UndoCase(OldRowsCase):
         self.agent = self.start_agent(self.cluster, self.server, mapping=self.path("mapping.toml", mapping),
                                       **USUAL | settings)
         self.dsn = self.server.dsn(DATABASE, user="epns")
-        self.wait_copied()
+        self.wait_shapes_copied()
 
-    def wait_copied(self):
+    def wait_shapes_copied(self):
         shapes = set(self.sql(SHAPES).splitlines())
         wait_for("the copy of the tables", lambda: self.copied() == shapes, 60)
 
@@ -36,7 +36,7 @@ class UndoCase(OldRowsCase):
 
     def migrate(self, text):
         self.work(f"BEGIN; {text}; COMMIT")
-        self.wait_copied()
+        self.wait_shapes_copied()
 
     def slip(self, text):
         """Returns the number of this change, which it finds without `change list`."""

@@ -2,12 +2,11 @@
 """Common parts of the tests about a database whose disk damages a table."""
 import os
 import shlex
-import signal
 
 from cluster import wait_for
-from incident_case import MAPPING, TABLES, IncidentCase
+from incident_case import IncidentCase
 from pg_case import DATABASE
-from pg_server import IMPLICIT_CASTS
+from small_office import audit, open_small_office
 
 PAGE = 8192
 
@@ -36,15 +35,10 @@ def flip(server, table, old, new):
 
 
 class VanishedCase(IncidentCase):
-    def capture(self, more="", programs=None, cluster=None, casts=IMPLICIT_CASTS):
+    def capture(self, *args, **options):
         """An office without warm copies."""
-        self.cluster = cluster or self.start_cluster("tebo", "jambi")
-        self.server = self.start_server(programs=programs)
-        self.server.create_database(DATABASE)
-        self.sql(TABLES + more)
-        self.server.admin.sql(DATABASE, casts)
-        self.agent = self.start_agent(self.cluster, self.server, mapping=self.path("mapping.toml", MAPPING))
-        self.wait_captured(self.agent)
+        office = open_small_office(self, *args, **options)
+        self.cluster, self.server, self.agent = office.cluster, office.tebo.server, office.tebo.agent
 
     def damage(self, table="tawaran", pages=(1,), fill=b"\0"):
         """Returns how many rows the pages had."""
@@ -55,21 +49,7 @@ class VanishedCase(IncidentCase):
         return lost
 
     def audit(self, meanwhile=None):
-        """Waits for the next audit, and runs the statement `meanwhile` again and again."""
-        def newest():
-            if meanwhile:
-                self.sql(meanwhile)
-            return self.agent.tail.update().json("audit/postgres/epns")
-
-        before = newest()
-        self.agent.process.send_signal(signal.SIGUSR1)
-        wait_for("the audit", lambda: newest() != before, 60)
-        self.cluster.wait_level()
-
-    def said(self, words):
-        """How often the agent's journal has these words."""
-        with open(self.agent.log_path, encoding="utf-8") as journal:
-            return journal.read().count(words)
+        audit(self.agent, meanwhile)
 
     def alarms(self):
         return {one["id"]: one for one in self.cluster.try_ctl("--output", "json", "status").json()["alarms"]}

@@ -20,6 +20,7 @@ from printed import INSTALL, PAGES, RUNBOOK, printed
 from roots import POSTGRES
 from runbook import DISASTER, LOST_MIRROR, WAY_HOME, commands
 from spse_office import Spse, empty_office
+from waits import wait_safe
 
 SPSE = Spse(datetime.now(ZoneInfo("Asia/Jakarta")), "2026/07")
 ENTRIES = [*SPSE.tenders, *(SPSE.bid(number) for number in range(1, 3 * len(SPSE.tenders) + 1))]
@@ -64,13 +65,13 @@ class GuideTest(OfficeTest):
 
     def test_five_bids_behind_a_cut_line(self):
         self.install("en")
-        self.wait_safe()
+        self.wait_tebo_safe()
         self.prepare_the_copy()
         self.network.cut(self.jambi)
         late = SPSE.tenders[6:11]
         for number, tender in enumerate(late, 1):
             self.bid(self.tebo, tender, number)
-        self.wait_state("at-risk")
+        self.wait_package_state("at-risk")
         self.step("five bids wait")
         self.take_over()
         self.network.mend(self.jambi)
@@ -81,11 +82,11 @@ class GuideTest(OfficeTest):
         wait_for("Tebo to catch up", lambda: not self.status(self.jambi)["left_out"], 120, poll_s=1)
         self.assert_late(late)
         self.type("tebo", printed(RUNBOOK, "kembarctl acknowledge tebo *", TEXT="the committees have the list"))
-        self.wait_safe()
+        self.wait_tebo_safe()
         self.follow(WAY_HOME, 3)
         self.follow(WAY_HOME, 4, "tebo")
         self.follow(WAY_HOME, 6, "leave")
-        self.wait_safe()
+        self.wait_tebo_safe()
         self.assertEqual(sums_of(self.tebo), sums_of(self.jambi))
         self.assert_late(late)
         self.step("at home")
@@ -138,10 +139,10 @@ class GuideTest(OfficeTest):
         with contextlib.suppress(Awaited):
             wait_for(f"`{line}` to print what page {page} shows", fits, 30, poll_s=3)
 
-    def wait_safe(self):
-        wait_for("the office to be safe", lambda: self.status(self.tebo)["safe"], 120, poll_s=1)
+    def wait_tebo_safe(self):
+        wait_safe(lambda: self.status(self.tebo), 120, poll_s=1)
 
-    def wait_state(self, state):
+    def wait_package_state(self, state):
         show = f"kembarctl --output json package show {EXAMPLE.package}"
         wait_for(f"the package to be {state}", lambda: self.tebo.try_shell(show).json()["state"] == state, 60, poll_s=1)
 
@@ -152,7 +153,7 @@ class GuideTest(OfficeTest):
                      f"psql -d {DATABASE} -c 'SET ROLE {ROLE}; CREATE TABLE paket (pkt_id int)'", "postgres")
 
     def check_the_packages(self):
-        self.wait_safe()
+        self.wait_tebo_safe()
         self.repeat(3, "tebo", printed(INSTALL, "kembarctl status"))
         for pattern in ("kembarctl package find *", "kembarctl package show *", "kembarctl mapping check *",
                         "systemctl reload kembar-agent"):
@@ -164,7 +165,7 @@ class GuideTest(OfficeTest):
         self.assertEqual(*(one.shell(who, "postgres") for one in self.servers.values()))
         self.bid(self.tebo, SPSE.tenders[30], 90)
         accepted = datetime.now(timezone.utc)
-        self.wait_safe()
+        self.wait_tebo_safe()
         wait_for("the bid to be safe", lambda: datetime.fromisoformat(self.status(self.jambi)["safe_until"]) > accepted,
                  120, poll_s=1)
         self.safe_sums = sums_of(self.tebo)
@@ -199,7 +200,7 @@ class GuideTest(OfficeTest):
         self.type("tebo", printed(INSTALL, "systemctl start kembar-agent"))
         compare = printed(RUNBOOK, "kembarctl compare postgres *")
         wait_for("the log to have the upgrade", lambda: self.tebo.try_shell(compare).code == 0, 90, poll_s=1)
-        self.wait_safe()
+        self.wait_tebo_safe()
 
     def get_a_package_back(self):
         self.application.sql(f"DELETE FROM paket WHERE pkt_id = {KEY};"
@@ -207,12 +208,12 @@ class GuideTest(OfficeTest):
         self.tebo.shell(f"cd {UPLOADS}; rm {' '.join(FILES)}")
         self.repeat(10, "tebo", printed(RUNBOOK, "kembarctl package show *"))
         self.type("tebo", printed(RUNBOOK, "kembarctl restore package *"))
-        self.wait_state("complete")
+        self.wait_package_state("complete")
         self.assertIn(EXAMPLE.package, self.type("tebo", printed(INSTALL, "kembarctl package list")))
         self.tebo.shell(f"rm {BID}")
         self.repeat(4, "tebo", printed(INSTALL, "kembarctl package list *"))
         self.type("tebo", printed(RUNBOOK, "kembarctl restore documents * --path *"))
-        self.wait_state("complete")
+        self.wait_package_state("complete")
 
     def get_values_back(self):
         others = f"SELECT * FROM paket WHERE pkt_id <> {KEY} ORDER BY 1"
@@ -225,13 +226,13 @@ class GuideTest(OfficeTest):
         shown = self.type("tebo", printed(RUNBOOK, "kembarctl change undo N", N=number), "undo")
         self.screen.note(printed(RUNBOOK, "kembarctl change undo N"), shown)
         self.assertEqual(self.application.as_postgres(others, DATABASE), right)
-        self.wait_safe()
+        self.wait_tebo_safe()
 
     def get_much_back(self):
         self.tebo.shell(f"for file in {UPLOADS}/2026/07/*; do echo encrypted >$file; done", USER)
         self.repeat(10, "tebo", printed(RUNBOOK, "kembarctl incident list"))
         self.type("tebo", printed(RUNBOOK, "kembarctl restore documents * --overwrite *"))
-        self.wait_safe()
+        self.wait_tebo_safe()
 
     def answer_alarms(self):
         self.tebo.shell("systemctl stop kembar-agent")
@@ -240,7 +241,7 @@ class GuideTest(OfficeTest):
         self.network.cut(self.jambi)
         self.repeat(11, "tebo", printed(RUNBOOK, "kembarctl status"))
         self.network.mend(self.jambi)
-        self.wait_safe()
+        self.wait_tebo_safe()
 
     def replace_the_mirror(self):
         """The takeover that follows shows that the new mirror is good."""
@@ -249,7 +250,7 @@ class GuideTest(OfficeTest):
         self.jambi = self.replace_server("jambi", DebianPostgres())
         self.join_new_server(self.language, steps)
         Reader(self.servers, self.application, self.language).add_receivers("jambi")
-        self.wait_safe()
+        self.wait_tebo_safe()
         _, site, line = steps[-1]
         self.assertRegex(self.type(site, line), "Safe|Aman")
         self.prepare_the_copy()
@@ -272,7 +273,7 @@ class GuideTest(OfficeTest):
         for line, shown in self.join_tebo(self.language).items():
             self.screen.note(line, shown)
         Reader(self.servers, self.application, self.language).add_receivers("tebo")
-        self.wait_safe()
+        self.wait_tebo_safe()
         self.repeat(9, "tebo", printed(RUNBOOK, "kembarctl status"))
         self.type("tebo", printed(INSTALL, "kembarctl takeover * --set-aside *"))
         self.follow(WAY_HOME, 3)
@@ -288,7 +289,7 @@ class GuideTest(OfficeTest):
             wait_for(f"{site} to miss the file", lambda server=server: any(
                 alarm["id"] == "packages-incomplete" for alarm in self.status(server)["alarms"]), 60, poll_s=1)
             self.type(site, accept.replace("tebo", site), "accept")
-        self.wait_safe()
+        self.wait_tebo_safe()
 
     def remove_kembar(self):
         self.type("tebo", printed(INSTALL, "kembarctl unprotect"), "unprotect")

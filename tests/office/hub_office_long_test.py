@@ -73,7 +73,7 @@ class HubOfficeTest(RedmineTest):
         for server in self.servers.values():
             self.enter_receivers(server)
         for office in (self.tebo, self.bungo):
-            self.wait_safe(office)
+            self.assert_safe_now(office)
         self.step("both offices are safe")
 
     @contextlib.contextmanager
@@ -116,7 +116,7 @@ class HubOfficeTest(RedmineTest):
         self.application.serve()
         self.assertEqual(self.application.downloads(), self.application.bids)
         self.enter_receivers(self.tebo)
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         self.step("Redmine serves its old attachments on the new server")
 
     def change_address(self):
@@ -125,9 +125,9 @@ class HubOfficeTest(RedmineTest):
         self.type(self.tebo, printed(MOVE, "sed -i *OLD*").replace("OLD", "10.1.0.5").replace("NEW", "10.1.0.9"))
         for pattern in ("systemctl restart kembard", "systemctl try-restart kembar-agent"):
             self.type(self.tebo, printed(MOVE, pattern))
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         self.join(self.tebo, self.invite, self.init)
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         for server in (self.tebo, self.jambi):
             self.type(server, "kembarctl doctor")
         self.step("the address is changed")
@@ -142,14 +142,14 @@ class HubOfficeTest(RedmineTest):
         Terminal(self.tebo, install_command("Debian 12")).finish()
         distrust = self.join(self.tebo, self.invite, self.init, replaces=True)
         self.enter_receivers(self.tebo)
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         self.application.add_issue([1_500_000])  # the takeover must wait for it
         self.application.shut_down()
         self.assertIn("Then nothing is lost", self.take_over(self.takeover))
         self.assertEqual(*(row_sums(one, "psql", DATABASE) + file_sums(one, UPLOADS) for one in (old, self.tebo)))
         old.power_off()
         self.type(self.jambi, distrust)
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         self.step("Redmine's data has moved")
 
 

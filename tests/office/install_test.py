@@ -16,6 +16,7 @@ from guide import accept_site
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, RUNBOOK, printed
 from servers import Terminal
+from waits import wait_shown
 
 CODE = "7KQP-2MXD-9RTE"
 HBA = "/etc/postgresql/15/main/pg_hba.conf"
@@ -53,15 +54,14 @@ class InstallTest(OfficeTest):
         application.as_postgres("ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()")
         self.assertIn("waits for a standby", application.faults.pop())
 
-    def wait_safe(self, server):
+    def wait_doctor_says_safe(self, server):
         """A warning passes by itself, such as one about a table that the application has just made."""
-        wait_for(f"doctor to say Safe in {server.name}",
-                 lambda: server.try_shell("kembarctl doctor").out.startswith("Safe: "), 150, poll_s=2)
+        wait_shown(lambda: server.try_shell("kembarctl doctor").out, r"\ASafe: ", 150, poll_s=2)
 
     def check_the_guide_shows_what_was_printed(self, screen):
         self.assign_documents()
         for server in self.servers.values():
-            self.wait_safe(server)
+            self.wait_doctor_says_safe(server)
         screen.note("kembarctl status", self.tebo.shell("kembarctl status"))
         self.assertFalse(differences := screen.differences(3), "\n".join(differences))
 
@@ -74,7 +74,7 @@ class InstallTest(OfficeTest):
         self.assertRegex(told.out, r"(?s)The agent does not run.*\n +sudo kembarctl protect\n")
         self.assertEqual(told.out.count("sudo kembarctl protect\n"), 1, told.out)
         self.assertFalse(json.loads(self.tebo.shell("kembarctl --yes --output json protect"))["restarted"])
-        self.wait_safe(self.tebo)
+        self.wait_doctor_says_safe(self.tebo)
 
     def check_support_keeps_secrets(self):
         """The title gets into the journal as a table without a key, and into an alarm as a superuser's table."""

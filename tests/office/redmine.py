@@ -6,7 +6,6 @@ one that Debian's installer has written.
 """
 import base64
 import contextlib
-import datetime
 import hashlib
 import http.client
 import json
@@ -17,9 +16,10 @@ import threading
 import time
 import urllib.parse
 
-from cluster import Awaited, wait_for
+from cluster import wait_for
 from office import DebianPostgres, OfficeTest
 from roots import FRESH_REDMINE, debian_root, redmine_root
+from waits import is_safe_after, wait_safe_after
 
 USER, DATABASE, UPLOADS = "www-data", "redmine_default", "/var/lib/redmine/default/files"
 PORT, ADMIN_PASSWORD = 9292, "sandi-admin-5502"
@@ -250,17 +250,11 @@ class RedmineTest(OfficeTest):
         for site in set(self.redmine_at) - {"tebo"}:
             RedminePostgres().install(self.servers[site])
 
-    def wait_safe(self, server):
-        """Until the other site has all that was written before."""
+    def assert_safe_now(self, server):
+        """The other site gets all that was written before, and the next status is Safe too."""
         now = time.time()
-
-        def is_safe():
-            status = self.status(server)
-            return status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > now
-
-        with contextlib.suppress(Awaited):  # the next line shows why
-            wait_for(f"{server.name} to be safe", is_safe, 150, poll_s=2)
-        self.assertTrue(is_safe(), server.try_shell("kembarctl status").out)
+        wait_safe_after(lambda: self.status(server), now, 150, poll_s=2)
+        self.assertTrue(is_safe_after(self.status(server), now), server.try_shell("kembarctl status").out)
 
     def rights_of_uploads(self):
         return self.tebo.shell(f"ls -ld {UPLOADS} | cut -c 1-11; find {UPLOADS} -printf '%y %u %g %m\\n' | sort -u")

@@ -30,7 +30,7 @@ class RedmineRehearsalTest(RedmineRunbookTest):
         self.follow_the_guide()
         office.stop()
         self.get_ready("jambi")
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
 
         rehearsal = self.type_in("en", "jambi", "echo $$ >/run/rehearsal.pid; exec "
                                  + printed(INSTALL, "kembarctl takeover --rehearse"))
@@ -49,7 +49,7 @@ class RedmineRehearsalTest(RedmineRunbookTest):
         office.add_issue([20_000])
         self.assertRegex(self.type("jambi", printed(RUNBOOK, "kembarctl takeover --dry-run")),
                          rf"(?s)into\s+{UPLOADS}.*will take about")
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         rows, files = office.sql(ROWS), self.tebo.shell(FILES)
         self.assertIn(ARCHIVE, files)
         self.jambi.shell("kill -9 $(cat /run/rehearsal.pid)")

@@ -32,7 +32,7 @@ class RedmineTakeoverTest(RedmineRunbookTest):
         self.check_packages(old[:3])
         self.get_ready("jambi")
         self.application.stop()
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         self.tebo.power_off()
         self.step("the power is cut in Tebo")
 
@@ -72,7 +72,7 @@ class RedmineTakeoverTest(RedmineRunbookTest):
                                   [digest[:12] for digest in self.application.bids[issue].values()])
 
     def check_both_are_healthy(self):
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         for site, server in self.servers.items():
             self.assertRegex(self.type(site, printed(RUNBOOK, "kembarctl doctor")), "Safe: ")
             self.assertEqual(server.shell("cd /; " + CONFIGURATION),

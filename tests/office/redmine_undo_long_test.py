@@ -83,7 +83,7 @@ class RedmineUndoTest(RedmineRunbookTest):
         self.assertEqual(office.sql(ROWS).splitlines(), self.twin.sql(ROWS).splitlines())
         self.assertEqual(office.downloads(), office.bids)
         self.step("both have the same rows")
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
 
     def test_a_deleted_issue_comes_back_with_its_files(self):
         self.open_redmine()
@@ -92,7 +92,7 @@ class RedmineUndoTest(RedmineRunbookTest):
         issue = office.add_issue([5000, 70_000, 300_000])
         self.follow_the_guide()
         self.get_ready("jambi")
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         path = office.path_of(issue)
         stop = threading.Event()
 
@@ -117,7 +117,7 @@ class RedmineUndoTest(RedmineRunbookTest):
         self.assertIn("3 deleted files are back", shown)
         self.assertIn(b"Pembangunan jalan desa", office.api("GET", f"/issues/{issue}.json"))
         self.assertEqual(office.downloads(), office.bids)
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
 
     def test_a_removed_attachment_comes_back(self):
         self.open_redmine()
@@ -126,7 +126,7 @@ class RedmineUndoTest(RedmineRunbookTest):
         issue = office.add_issue([5000, 70_000, 300_000])
         self.follow_the_guide()
         self.get_ready("jambi")
-        self.wait_safe(self.tebo)
+        self.assert_safe_now(self.tebo)
         path = office.path_of(issue)
         office.api("DELETE", f"/attachments/{min(office.bids[issue])}.json")
         office.api("PUT", f"/issues/{issue}.json", {"issue": {"subject": "Jembatan"}})

@@ -17,6 +17,7 @@ from cluster import SOURCE, Awaited, main, wait_for
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, QUARANTINE, RESTORE, RUNBOOK, printed
 from servers import Terminal
+from waits import wait_shown
 
 TENDER_CODE, BID = 10024875000, "2026/07/20310007001.pdf"
 OWN_KEY = {"paket/10024518000": "paket/4711"}  # the guide's package, and this application's
@@ -60,19 +61,13 @@ class RunbookTest(OfficeTest):
 
     def until(self, server, line, pattern):
         """Types a line again until it shows this."""
-        shown = []
-
-        def shows():
+        def screen():
             done = server.try_shell(line)
-            shown[:] = [done.out + done.err]
-            return re.search(pattern, shown[0])
+            return done.out + done.err
 
-        try:
-            return wait_for(f"`{line}` to show {pattern!r}", shows, 120, poll_s=1)
-        except AssertionError as error:
-            raise AssertionError(f"{error}\n{shown[0]}") from error
+        return wait_shown(screen, pattern, 120, poll_s=1)
 
-    def wait_safe(self):
+    def wait_status_says_safe(self):
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), r"\ASafe: ")
 
     def repeat(self, server, line):
@@ -87,9 +82,9 @@ class RunbookTest(OfficeTest):
 
         with contextlib.suppress(Awaited):  # the next line shows why
             wait_for("the warnings to end", safe, 60, poll_s=1)
-        self.wait_safe()
+        self.wait_status_says_safe()
 
-    def wait_captured(self):
+    def compare_until_equal(self):
         self.repeat(self.tebo, printed(RUNBOOK, "kembarctl compare postgres *"))
         self.repeat(self.tebo, printed(RUNBOOK, "kembarctl compare documents *"))
 
@@ -108,8 +103,8 @@ class RunbookTest(OfficeTest):
         wait_for("the incident to end", lambda: not self.incidents(), 120, poll_s=1)
 
     def an_ordinary_day(self):
-        self.wait_captured()
-        self.wait_safe()
+        self.compare_until_equal()
+        self.wait_status_says_safe()
         elsewhere = [printed(RUNBOOK, "export KEMBAR_NODE=*"), printed(RUNBOOK, "export KEMBAR_LOG=*")]
         self.until(self.jambi, "; ".join([*elsewhere, printed(INSTALL, "kembarctl check")]), r"\A\w* ?OK")
         self.until(self.jambi, printed(RUNBOOK, "export KEMBAR_LANG=*") + "; kembarctl status", "lokasi cadangan")
@@ -132,7 +127,7 @@ class RunbookTest(OfficeTest):
             self.tebo.write("kontrak.csv", sample.read())
         self.type(self.tebo, printed(RUNBOOK, "kembarctl import manual *", FILE="kontrak.csv"))
         self.assertIn("027/SPK", self.tebo.shell("kembarctl manual list"))
-        self.wait_captured()
+        self.compare_until_equal()
         self.type(self.tebo, printed(RUNBOOK, "kembarctl verify"))
 
     def the_agent_and_the_drill(self):
@@ -165,7 +160,7 @@ class RunbookTest(OfficeTest):
         self.tebo.shell(f"rm {UPLOADS}/4711/*", USER)
         self.wait_incident("files-lost")
         self.type(self.tebo, printed(RUNBOOK, "touch *"))
-        self.wait_captured()
+        self.compare_until_equal()
         self.wait_no_incident()
 
     def rows_are_deleted_on_purpose(self):
@@ -193,11 +188,11 @@ class RunbookTest(OfficeTest):
         self.assertNotIn("CREATE ROLE", self.type(self.tebo, printed(INSTALL, "kembarctl protect --yes *")))
         self.type(self.tebo, printed(INSTALL, "kembarctl protect --port *", PORT=5432))
         self.application.sql(TENDER)
-        self.wait_captured()
+        self.compare_until_equal()
 
     def tables_are_dropped(self):
         rows = row_sums(self.tebo, "psql", DATABASE)
-        self.wait_captured()
+        self.compare_until_equal()
         self.application.sql("DROP TABLE peserta")
         self.wait_incident("rows-lost")
         self.type(self.tebo, printed(RESTORE, "systemctl stop kembar-agent"))
@@ -226,7 +221,7 @@ class RunbookTest(OfficeTest):
         self.type(self.jambi, printed(RUNBOOK, "kembar-certificates renew /*", replace={"/DISK": "/srv/offline"}))
         self.jambi.shell("mv /srv/offline/authority.key /etc/kembar")
         in_folder(printed(RUNBOOK, "kembar-certificates person *", NAME="budi"))
-        self.wait_safe()
+        self.wait_status_says_safe()
         self.type(self.jambi, COLLEAGUE + printed(RUNBOOK, "kembarctl status"))
 
     def in_the_foreground(self, server, line, until):
@@ -238,12 +233,12 @@ class RunbookTest(OfficeTest):
         self.type(server, printed(RUNBOOK, "systemctl start kembard"))
 
     def a_disk_with_errors(self):
-        self.wait_safe()
+        self.wait_status_says_safe()
         self.type(self.tebo, printed(RUNBOOK, "kembarctl switchover *"), agree="jambi")
         self.type(self.tebo, printed(RUNBOOK, "systemctl stop kembard"))
         self.in_the_foreground(self.tebo, printed(RUNBOOK, "runuser * --rebuild"), r"\ASafe: ")
         self.tebo.shell("ls -d /var/lib/kembar/*.damaged-*")
-        self.wait_safe()
+        self.wait_status_says_safe()
         self.tebo.shell("kembarctl --yes switchover --to tebo")
 
     def a_damaged_write_ahead_log(self):
@@ -271,7 +266,7 @@ class RunbookTest(OfficeTest):
 
     def split(self, name):
         """The line is down, and Jambi does what the runbook forbids. Jambi then has the alarm."""
-        self.wait_safe()
+        self.wait_status_says_safe()
         self.network.cut(self.jambi)
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Jambi has not responded since")
         for _ in range(2):  # so that Tebo's epoch is the higher one

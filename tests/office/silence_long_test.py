@@ -15,7 +15,6 @@ of an hour pass for which a warning waits.
 """
 import collections
 import contextlib
-import datetime
 import itertools
 import json
 import os
@@ -28,6 +27,7 @@ from guide import install_command
 from printed import INSTALL, printed
 from redmine import ARCHIVE, MAPPING, UPLOADS, USER, RedmineTest
 from servers import Terminal
+from waits import is_safe_after, wait_status
 
 SECONDS = float(os.environ.get("KEMBAR_SILENCE_SECONDS", "1200"))
 CHECK_EVERY_S = 2  # at one site or the other
@@ -126,13 +126,10 @@ class SilenceTest(RedmineTest):
 
     def wait_for_the_mapping(self):
         """The agent copies the database again for it, which belongs to the set-up."""
-        def is_done():
-            status = self.status(self.tebo)
-            counted = all(node["packages"]["complete"] >= len(self.old) for node in status["nodes"])
-            return counted and status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]) > reloaded
-
-        reloaded = datetime.datetime.now(datetime.timezone.utc)
-        wait_for("the packages of the mapping", is_done, NOTICED_S, poll_s=2)
+        now = time.time()
+        wait_status(lambda: self.status(self.tebo), "the packages of the mapping", lambda status: all(
+            node["packages"]["complete"] >= len(self.old) for node in status["nodes"]) and is_safe_after(status, now),
+            NOTICED_S, poll_s=2)
 
     def wait_ok(self):
         for server in self.servers.values():
@@ -212,7 +209,7 @@ class SilenceTest(RedmineTest):
     def alarms_about(self, server, pattern):
         return [alarm for alarm in self.status(server)["alarms"] if re.search(pattern, json.dumps(alarm))]
 
-    def wait_incomplete(self, count):
+    def wait_incomplete_count(self, count):
         """Returns when both nodes have counted so many packages, or more."""
         wait_for(f"{count} incomplete packages", lambda: all(
             node["packages"]["incomplete"] >= count for node in self.status(self.tebo)["nodes"]), NOTICED_S, poll_s=2)
@@ -221,7 +218,7 @@ class SilenceTest(RedmineTest):
         """An old row has no file, and the office gives it up. Each site accepts that for itself."""
         self.tebo.shell(f"rm '{self.application.path_of(self.old[0])}'")
         name = rf"paket/{self.old[0]}\b"
-        self.wait_incomplete(1)
+        self.wait_incomplete_count(1)
         for site, server in self.servers.items():
             alarm = wait_for(f"an alarm with {name}", lambda: self.alarms_about(server, name), NOTICED_S, poll_s=2)[0]
             terminal = Terminal(server, f"kembarctl acknowledge {site} --reason '{REASON}' --id {alarm['id']}")
@@ -260,7 +257,7 @@ class SilenceTest(RedmineTest):
     def thirty_files_are_overwritten(self):
         issues = self.old[2:32]
         self.tebo.shell(";".join(f"echo terkunci >'{self.application.path_of(issue)}'" for issue in issues), USER)
-        self.wait_incomplete(32)
+        self.wait_incomplete_count(32)
         return rf"paket/({'|'.join(map(str, issues))})\b"
 
     def bids_go_into_an_unlogged_table(self):

@@ -50,7 +50,7 @@ class TakeoverTest(OfficeTest):
         self.let_it_work()
         self.application.stop()
         self.application.sql("DROP TABLE IF EXISTS migrasi")  # the agent finds a new table only within a minute
-        self.wait_captured(self.tebo, UPLOADS)
+        self.wait_equal_at_jambi(self.tebo, UPLOADS)
         if warm:  # after a dropped table, the standby waits up to two minutes for the new schema
             self.application.sql(TENDER)
             count = "psql -XAt -c 'SELECT count(*) FROM paket' -d "
@@ -65,7 +65,7 @@ class TakeoverTest(OfficeTest):
                          "the warm copy was not used:\n" + self.jambi.shell("journalctl -u kembar-agent"))
         self.assertEqual(self.sums(self.jambi, folder), sums)
         self.store_bid(self.jambi, folder, "di jambi")
-        self.wait_captured(self.jambi, folder)
+        self.wait_equal_at_jambi(self.jambi, folder)
         self.step("a bid of Jambi is captured")
 
         self.replace_tebo(DebianPostgres())
@@ -82,7 +82,7 @@ class TakeoverTest(OfficeTest):
         self.follow(WAY_HOME, 4, 5, 6)
         self.assertEqual(self.sums(self.tebo, UPLOADS), sums)
         self.store_bid(self.tebo, UPLOADS, "di rumah")
-        self.wait_captured(self.tebo, UPLOADS)
+        self.wait_equal_at_jambi(self.tebo, UPLOADS)
         wait_for("no alarm of the takeover", lambda: not self.alarms(self.jambi), 60, poll_s=1)
         self.assertEqual({*self.shown, (WAY_HOME, 1)}, TYPED_STEPS)
         self.step("the office is at home")
@@ -119,7 +119,7 @@ class TakeoverTest(OfficeTest):
         self.assertIn(f"./kosong/dalam {USER} {USER} 750", modes)
         return row_sums(server, "psql", DATABASE) + owners + file_sums(server, folder) + modes
 
-    def wait_captured(self, server, folder):
+    def wait_equal_at_jambi(self, server, folder):
         """Until Jambi's node has all rows and files of this server."""
         comparisons = (f"kembarctl compare documents --at jambi --dir {folder}; kembarctl compare postgres --at jambi"
                        f" --dsn 'host=127.0.0.1 dbname={DATABASE} user={ROLE} password={PASSWORD}'")

@@ -14,7 +14,6 @@ The periods are shorter than an office's. The test takes the place of the notifi
 an hour pass for which a warning waits.
 """
 import contextlib
-import datetime
 import itertools
 import os
 import random
@@ -28,6 +27,7 @@ from cluster import PATIENCE, SOURCE, Awaited, main, say, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
 from servers import Terminal
+from waits import is_safe_after
 from witness import OUTLETS, SLOW_OUTLETS, ListingApplication, Witness
 
 sys.path.insert(0, os.path.join(SOURCE, "tests", "formats"))
@@ -297,9 +297,9 @@ class TruthTest(OfficeTest):
             return status.get("alarms") == [] and time.time() > moment + 10
         assert "safe" in status or not status
         self.last_status = status.get("evidence"), status.get("alarms")
-        return status.get("safe") and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > moment
+        return status and is_safe_after(status, moment)
 
-    def wait_safe(self, meanwhile=lambda: None):
+    def wait_recovered(self, meanwhile=lambda: None):
         """A release need not recover. Its statements are checked all the same."""
         now = time.time()
         try:
@@ -310,7 +310,7 @@ class TruthTest(OfficeTest):
     def settle(self):
         """Stops the application, and returns all that it has written once the mirror has it."""
         self.application.stop()
-        self.wait_safe()
+        self.wait_recovered()
         # The mirror keeps this state in its history, also when it is destroyed at the source.
         self.witness.restorable |= self.witness.restore(self.witness.mirror_holds())
         return set(self.application.accepted)
@@ -347,9 +347,9 @@ class TruthTest(OfficeTest):
             if not told:
                 self.untold.append(name)
         self.witness.listen(f"after {name}", OUTLETS)
-        self.wait_safe(self.end_alarms)
+        self.wait_recovered(self.end_alarms)
         if self.has_history_gap():
-            self.wait_safe(self.end_alarms)
+            self.wait_recovered(self.end_alarms)
         self.notify(11)  # so the same alarm is news again
         self.witness.listen(f"after {name}", OUTLETS if self.accidents > 1 else {**OUTLETS, **SLOW_OUTLETS})
         before = len(self.witness.false)

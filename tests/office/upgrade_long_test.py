@@ -24,6 +24,7 @@ from guide import Reader, enter_address
 from office import DebianPostgres, OfficeTest
 from printed import BLOCK, printed, text_of
 from servers import Terminal
+from waits import wait_recovery_point
 
 sys.path.append(os.path.join(SOURCE, "tests", "formats"))
 from frozen import read, without_new_keys  # noqa: E402
@@ -142,7 +143,7 @@ class OldOffice(OfficeTest):
         # Without a scan, so that a restore gives just the files of the application.
         self.tebo.write("manual.csv", CONTRACTS.format(value=15_000_000).replace("spk.pdf", ""))
         self.tebo.shell("kembarctl import manual manual.csv; kembarctl account add siti --all")
-        self.wait_safe()
+        self.wait_all_servers_safe()
         self.then = self.status(self.tebo)["commit_index"]
         self.jambi.write("/etc/kembar/archive.toml", '[archive]\ndirectory = "/srv/arsip"\nkey_file = "archive.key"\n')
         self.jambi.shell("mkdir /srv/arsip; kembarctl archive key --to /etc/kembar/archive.key; kembarctl archive run;"
@@ -153,7 +154,7 @@ class OldOffice(OfficeTest):
         self.application.stop()  # a drill of 0.2.0 fails during a migration
         self.wait_warm_copies()
         self.application.sql("UPDATE lelang_seleksi SET auditupdate = now()")  # one of 0.3.0 fails in an idle office
-        self.wait_moment()
+        self.wait_new_recovery_point()
         self.jambi.shell("kembarctl drill run")
         self.said = self.answers()
         self.application.start()
@@ -162,41 +163,39 @@ class OldOffice(OfficeTest):
 
     # ---- What must hold ----
 
-    def wait_status(self, what, fits):
+    def wait_or_show_status(self, what, fits):
         try:
             wait_for(what, fits, 180, poll_s=2)
         except Awaited as late:
             self.fail("\n".join([str(late), *(one.try_shell("kembarctl status").out for one in self.servers.values())]))
 
-    def wait_safe(self):
-        self.wait_status("Safe", lambda: all(
+    def wait_all_servers_safe(self):
+        self.wait_or_show_status("Safe", lambda: all(
             server.try_shell(printed(PAGE, "kembarctl status")).out.lower().startswith("safe")
             and server.try_shell(CHECK).code == 0 for server in self.servers.values()))
 
-    def wait_moment(self):
-        """A moment from before an upgrade proves nothing about the new programs."""
-        now = datetime.datetime.now(datetime.timezone.utc)
-        self.wait_status("the safe moment to move on", lambda: (until := self.status(self.jambi)["safe_until"])
-                         and datetime.datetime.fromisoformat(until) > now)
+    def wait_new_recovery_point(self):
+        """A recovery point from before an upgrade proves nothing about the new programs."""
+        wait_recovery_point(lambda: self.status(self.jambi), time.time(), 180, poll_s=2)
 
-    def wait_alarms(self, server, alarms):
+    def wait_announced_alarms(self, server, alarms):
         """Exactly these, and the page announces each."""
-        self.wait_status(f"the alarms {alarms}", lambda: self.alarms(server) == alarms)
+        self.wait_or_show_status(f"the alarms {alarms}", lambda: self.alarms(server) == alarms)
         for name, severity in alarms.items():
             self.assertRegex(text_of(OLD_RELEASES), rf"\| `{name}`, (a )?{severity} \|")
 
     def wait_warm_copies(self):
         """The application must be stopped."""
         rows, files = row_sums(self.tebo, self.application.psql, DATABASE), file_sums(self.tebo, UPLOADS)
-        self.wait_moment()
-        self.wait_status("the warm copies to equal the office", lambda: (
+        self.wait_new_recovery_point()
+        self.wait_or_show_status("the warm copies to equal the office", lambda: (
             row_sums(self.jambi, "psql", WARM_DATABASE), file_sums(self.jambi, WARM_DIRECTORY)) == (rows, files))
 
     def answers(self):
         said = {}
         with self.application.paused():  # each of its migrations holds the moment back
-            self.wait_moment()
-            self.wait_safe()
+            self.wait_new_recovery_point()
+            self.wait_all_servers_safe()
             for site, server in self.servers.items():
                 for command, keys in MOVING.items():
                     said[site, command] = only_values_of(keys, self.ask(server, command))
@@ -219,7 +218,7 @@ class OldOffice(OfficeTest):
         Terminal(server, f"cd {folder}; {command} {options}").finish()
         version = server.shell(printed(PAGE, "kembard --version")).split()[1]
         self.assertNotEqual(server.shell(RUNNING_NODE), before)
-        self.wait_status(f"the node to run {version}", lambda: (server.name, version) in [
+        self.wait_or_show_status(f"the node to run {version}", lambda: (server.name, version) in [
             (node["name"], node["version"]) for node in self.status(server)["nodes"]])
         self.step(f"{server.name} has {version}")
 
@@ -238,7 +237,7 @@ class OldOffice(OfficeTest):
         self.jambi.shell(printed(OLD_RELEASES, "kembarctl drill run"))
         self.jambi.shell("systemctl start kembar-drill kembar-readiness kembar-notify")
         self.tebo.shell("systemctl start kembar-guard")
-        self.wait_safe()
+        self.wait_all_servers_safe()
         self.step("a drill has passed in the idle office")
 
     def idle_seconds(self):
@@ -303,15 +302,15 @@ class From020(OldOffice):
         self.use_the_office("transaction/sp2d-17", "table/harga-satuan", "sequence/1", "catatan/1")
 
         self.upgrade(self.jambi)
-        self.wait_alarms(self.jambi, {"no-notifier": "warning", "sink-fails": "warning"})
+        self.wait_announced_alarms(self.jambi, {"no-notifier": "warning", "sink-fails": "warning"})
         self.assertRegex(json.dumps(self.status(self.jambi)["alarms"]), "waits for another role.*" + PAGE)
         self.say_who_gets_the_alarms(self.jambi)
         self.give_the_warm_database_a_role(self.jambi)
         self.assert_safe_with_the_same_answers(self.jambi)
 
         self.upgrade(self.tebo)
-        self.wait_alarms(self.tebo, {"no-notifier": "warning", "tables-not-captured": "critical",
-                                     "files-not-recorded": "critical"})
+        self.wait_announced_alarms(self.tebo, {"no-notifier": "warning", "tables-not-captured": "critical",
+                                               "files-not-recorded": "critical"})
         accepting = Terminal(self.tebo, printed(OLD_RELEASES, "kembarctl acknowledge *", SITE="tebo"))
         accepting.answer("Type accept .*: ", "accept\n")
         accepting.finish()
@@ -343,7 +342,7 @@ class From020(OldOffice):
     def let_0_3_0_build_the_index(self, server):
         """That index lacks most items of the office's own program."""
         self.upgrade(server, "/srv/antara", "--allow-downgrades")
-        self.wait_safe()
+        self.wait_all_servers_safe()
         shown = self.ask(server, f"package show bayar/1 --at {server.name}")
         self.assertEqual([one["item"] for one in shown["items"]], ["catatan/1"])
 

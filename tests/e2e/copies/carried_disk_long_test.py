@@ -8,8 +8,8 @@ import shutil
 
 from carried_case import TRICKLE, CarriedCase
 from cluster import main, program, run, wait_for
+from content_releases import DUMP, stores
 from documents_case import read
-from release_case import DUMP
 
 MIB = 1 << 20
 
@@ -35,7 +35,7 @@ class CarriedDiskGuardsTest(CarriedCase):
             self.put_on_disk(f"paket/{number}/old.pdf", self.content(MIB - 50_000))
         self.assertEqual(self.carry("jambi", code=1)["stored_bytes"], 9 * (MIB - 50_000))
         self.assertEqual(self.carry("jambi", code=1)["stored_bytes"], 0)
-        self.assertFalse(self.stores(self.jambi, dump))
+        self.assertFalse(stores(self.jambi, dump))
         self.start_agent(self.cluster)
         self.write("paket/99/penawaran.pdf", self.content(500_000))
         self.wait_first_copy(self.cluster)
@@ -49,7 +49,7 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.cluster.wait_level()
         self.write("paket/1/penawaran.pdf", self.content(20 * MIB))
         self.start_agent(self.cluster)
-        wait_for("the room of the wrong disk", lambda: not self.stores(self.jambi, foreign), 30, poll_s=1)
+        wait_for("the room of the wrong disk", lambda: not stores(self.jambi, foreign), 30, poll_s=1)
         self.wait_first_copy(self.cluster)
         self.wait_filled("jambi")
 
@@ -99,17 +99,17 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.remove()
         self.write("paket/3/new.pdf", self.content(MIB))
         self.identical(self.cluster)
-        self.carry_out()
-        self.wait_erased(self.dump)
+        self.releases.carry_out()
+        self.releases.wait_erased(self.dump)
         self.limit(TRICKLE)
         for disk in (self.disk, export):
             self.give_new_disk(self.jambi)
             done = self.carry("jambi", disk=disk)
             self.assertEqual((done["released_bytes"], done["left_bytes"]), (len(self.dump), MIB))
-            self.assertEqual((self.stores(self.jambi, contract), self.stores(self.jambi, self.dump)), (True, False))
+            self.assertEqual((stores(self.jambi, contract), stores(self.jambi, self.dump)), (True, False))
         self.give_new_disk(self.jambi)
         self.assertIn("keeps its own", self.restore(self.jambi, export))
-        self.assertEqual((self.stores(self.jambi, contract), self.stores(self.jambi, self.dump)), (True, False))
+        self.assertEqual((stores(self.jambi, contract), stores(self.jambi, self.dump)), (True, False))
 
     def test_a_site_with_a_part_of_the_records_takes_nothing(self):
         self.put_on_disk("a.pdf", bid := self.content(900))
@@ -129,7 +129,7 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.jambi.start()
         done = self.cluster.try_ctl("--timeout", "2", "import", "contents", self.disk, "--at", "jambi")
         self.assert_one_line_error(done, "may not know all releases")
-        self.assertFalse(self.stores(self.jambi, bid))
+        self.assertFalse(stores(self.jambi, bid))
 
     def test_a_node_with_fewer_records_takes_the_contents_of_an_export(self):
         self.cluster.wait_level()
@@ -174,7 +174,7 @@ class CarriedDiskRightsTest(CarriedCase):
         self.copy_to_disk()
         self.put_on_disk("foreign.pdf", self.content(700))
         self.remove()
-        self.carry_out()
+        self.releases.carry_out()
         rights = '[[caller]]\nwho = "spiffe://tebo.go.id/person/siti"\nmay = ["status", "append"]\n'
         self.jambi.kill9()
         self.jambi.wipe()
@@ -185,7 +185,7 @@ class CarriedDiskRightsTest(CarriedCase):
         self.assertIn('needs the right "read"', self.cluster.try_ctl("package", "list", "--at", "jambi").err)
         done = self.carry("jambi")
         self.assertEqual((done["released_bytes"], done["foreign_bytes"]), (len(self.dump), 700))
-        self.assertEqual((self.stores(self.jambi, contract), self.stores(self.jambi, self.dump)), (True, False))
+        self.assertEqual((stores(self.jambi, contract), stores(self.jambi, self.dump)), (True, False))
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 """A disk brings the files of a first copy, and those of a new site. carried_disk_long_test.py has the guards."""
 from carried_case import TRICKLE, CarriedCase
 from cluster import main, wait_for
+from content_releases import stores
 
 FILES, SIZE = 20, 150_000
 
@@ -36,7 +37,7 @@ class CarriedDiskTest(CarriedCase):
         back = self.carry("jambi")
         self.assertEqual((back["first_copy"], back["foreign_bytes"]), (False, SIZE + len(dump)))
         self.assertEqual(back["left_bytes"], SIZE)
-        self.assertFalse(self.stores(self.jambi, outdated) or self.stores(self.jambi, dump))
+        self.assertFalse(stores(self.jambi, outdated) or stores(self.jambi, dump))
         self.limit(0)
         self.wait_filled("jambi")
 

@@ -11,6 +11,7 @@ import time
 
 from carried_case import CarriedCase
 from cluster import main, say, wait_for
+from content_releases import stores
 
 BYTES = int(os.environ.get("KEMBAR_UPLOADS_MB", 1000)) * 1_000_000
 FILES = 2_000
@@ -94,7 +95,7 @@ class FillingTest(CarriedCase):
         self.give_new_disk(self.jambi)
         wait_for("the time left", lambda: "that takes about" in self.cluster.ctl("status").out, 60, poll_s=1)
         self.write("paket/new/penawaran.pdf", bid := self.content(5_000))
-        wait_for("the bid to pass", lambda: self.stores(self.jambi, bid), 60, poll_s=0.5)
+        wait_for("the bid to pass", lambda: stores(self.jambi, bid), 60, poll_s=0.5)
         self.assertGreater(self.lacking("jambi")["left_bytes"], BYTES * 0.8)
         self.jambi.kill9()
         self.limit(0)

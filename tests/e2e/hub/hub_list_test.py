@@ -27,7 +27,7 @@ class HubListTest(ProvinceCase):
         for self.hub, name in ((self.hub2, "kerinci"), (self.hub1, "tebo")):
             self.hub.boot()
             setattr(self, name, self.record(self.admit(name, "--mail-to", official(name))))
-            self.wait_safe(getattr(self, name))
+            self.wait_safe_at_hub(getattr(self, name))
 
     def list_nodes(self):
         line = "hub_nodes = " + json.dumps([f"{node.name}={node.address}" for node in (self.hub1, self.hub2)])

@@ -27,7 +27,7 @@ class HubLostTest(ProvinceCase):
         set_blobs(self.open_hub(), self.blobs)
         self.hub.boot()
         self.offices = [self.record(self.admit(name, "--mail-to", official(name))) for name in ("bungo", "tebo")]
-        self.wait_safe(*self.offices)
+        self.wait_safe_at_hub(*self.offices)
         wait_all_sent(self.hub)
         self.rights = [office.read("access.toml") for office in self.offices]
 
@@ -62,7 +62,7 @@ class HubLostTest(ProvinceCase):
         wait_for("both logs", lambda: self.hub.get("/healthz")[1].count(": protected") == 2, 60)
         wait_for("their packages", lambda: list(by_log(
             self.hub.get("/metrics")[1], "packages", ',state="complete"').values()) == [1, 1], 60)
-        self.wait_safe(*self.offices)
+        self.wait_safe_at_hub(*self.offices)
         self.assertEqual([row["log"] for row in self.hub.ctl("hub", "status").json()], ["bungo", "tebo"])
         self.assertEqual([office.read("access.toml") for office in self.offices], self.rights)
         self.assertLess(self.hub.metric("kembar_blob_exchange_received_bytes_total"), FILE_BYTES)
@@ -108,7 +108,7 @@ class HubLostTest(ProvinceCase):
         self.hub.own = own + self.mail_options("operator@provinsi.example")
         self.assertIn("hub is a hub again", self.join(self.offices[0], self.hub))
         self.hub.own = own
-        self.wait_safe(self.offices[0])
+        self.wait_safe_at_hub(self.offices[0])
         self.hub.terminate()
         set_blobs(self.hub, self.blobs)
         self.take_bucket_and_start()

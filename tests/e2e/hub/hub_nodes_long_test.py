@@ -19,6 +19,7 @@ from printed import printed, text_of
 from province_case import ProvinceCase
 from proxy import Proxy
 from s3_servers import start_s3
+from waits import wait_no_difference
 
 PAGE = "docs/more/hub.md"
 FILES, FILE_BYTES = 20, 1_000_000
@@ -93,9 +94,8 @@ class HubNodesTest(ProvinceCase):
     def write_upload(self, name, size):
         pathlib.Path(self.path("uploads"), name).write_bytes(os.urandom(size))
 
-    def wait_recorded(self):
-        wait_for("the uploads", lambda: self.tebo.ctl("compare", "documents", "--dir", self.path("uploads")).code == 0,
-                 60, poll_s=1)
+    def wait_uploads_recorded(self):
+        wait_no_difference(self.tebo.ctl, "documents", "--dir", self.path("uploads"), poll_s=1)
 
     def open_offices(self):
         for node, office in ((self.hub1, self.tebo), (self.hub1, self.server("bungo")),
@@ -115,7 +115,7 @@ class HubNodesTest(ProvinceCase):
                         f'[documents]\nname = "file_prod"\ndir = "{self.path("uploads")}"\nsettle_ms = 200\n'
                         '[tls]\ncertificate = "agent-spse.pem"\nauthorities = "authorities.pem"\n')
         self.agent.start()
-        self.wait_recorded()
+        self.wait_uploads_recorded()
 
     def shares(self):
         rows = self.type(self.hub2, "kembarctl hub status", "--output", "json").json()
@@ -170,7 +170,7 @@ class HubNodesTest(ProvinceCase):
         self.assertEqual(self.shares(), {"tebo": "hub2", "bungo": "hub1", "kerinci": "hub2"})
         self.assertEqual(self.tebo.read("access.toml"), rights)
         self.write_upload("after-the-move.pdf", 5_000)
-        self.wait_recorded()
+        self.wait_uploads_recorded()
         status = self.tebo.status("tebo")
         self.assertEqual((status["state"], {node["name"] for node in status["nodes"]}), ("protected", {"tebo", "hub2"}))
         self.assertEqual({alarm["id"] for alarm in status["alarms"]}, {"no-notifier"})

@@ -16,7 +16,7 @@ class HubOfficesTest(ProvinceCase):
         self.open_hub().boot()
         bungo, tebo = self.admit("bungo"), self.admit("tebo")
         self.upload(bungo, "gambar.pdf", 70 << 20)
-        self.wait_safe(self.record(bungo), self.record(tebo))
+        self.wait_safe_at_hub(self.record(bungo), self.record(tebo))
         os.mkdir(self.path("disk"))
         self.at_hub("archive", "key", "--to", self.path("archive.key"))
         # With this time, each turn has one step.

@@ -33,7 +33,7 @@ class HubReceiversTest(ProvinceCase):
         self.open_hub().boot()
         bungo, tebo = (self.record(self.admit(name, "--mail-to", official(name))) for name in ("bungo", "tebo"))
         kerinci = self.record(self.admit("kerinci"))
-        self.wait_safe(bungo, kerinci, tebo)
+        self.wait_safe_at_hub(bungo, kerinci, tebo)
         self.assertRegex(self.at_hub("hub", "status").out, r"(?s)^Safe.*no receiver.*dies:\s+kerinci\.")
         self.hub.write("notify.toml", self.hub.read("notify.toml") +
                        f'[[mail]]\nlogs = ["kerinci"]\nto = ["{official("kerinci")}"]\n')

@@ -9,12 +9,13 @@ from cluster import main, wait_for
 from interfaces_case import Finder
 from pg_case import DATABASE
 from takeover_case import TakeoverCase
+from waits import wait_initial_sync, wait_recorded
 
 
 class Recovery(TakeoverCase, Finder):
     def sql(self, text):
         self.tebo.server.sql(DATABASE, text)
-        self.wait_recorded(self.tebo)
+        wait_recorded(self.tebo)
 
     def test_recovery(self):
         self.sql("INSERT INTO sesi VALUES ('1'); INSERT INTO paket (nama) SELECT n FROM generate_series(1, 400) n")
@@ -58,7 +59,7 @@ class Recovery(TakeoverCase, Finder):
         self.ask("incident accept", "--folder", "lain", "--reason", "they are made anew")
 
     def takeover(self):
-        wait_for("a moment", lambda: self.cluster.node_status("jambi")["data_until"])
+        wait_initial_sync(self.cluster)
         os.mkdir(self.jambi.dir)
         foreign = self.path(f"{self.jambi.dir}/asing.pdf", "it is in the way")
         self.assertTrue(self.ask(*self.words(self.jambi, "--dry-run"))["lacks"])

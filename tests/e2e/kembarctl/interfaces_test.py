@@ -26,7 +26,9 @@ import reference
 from cluster import LOG, SOURCE, Agent, die_with_parent, free_port, main, program, run, wait_for
 from hub_case import set_refusing_bucket
 from interfaces_case import Finder
-from pg_case import DATABASE, OFTEN, LogTail, PgTest
+from local_office import OFTEN_KEYS, attach
+from pg_case import DATABASE, PgTest
+from waits import wait_no_difference
 
 CERTIFICATES = os.path.join(SOURCE, "deploy", "certificates.sh")
 
@@ -471,15 +473,13 @@ class Capture(Finder, PgTest):
     def start_agents(self):
         agent, sink = Agent("epns", self.path("agent")), Agent("siaga", self.path("sink"))
         self.agents += [agent, sink]
-        often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
-        agent.write_sections(self.cluster, f'[postgres]\nname = "epns"\ndsn = "{self.dsn}"\n{often}'
+        agent.write_sections(self.cluster, f'[postgres]\nname = "epns"\ndsn = "{self.dsn}"\n{OFTEN_KEYS}'
                                            f'mapping = "{self.path("mapping.toml", MAPPING)}"\n[documents]\n'
                                            f'name = "epns"\ndir = "{self.uploads}"\nsettle_ms = 100\n')
-        agent.server, agent.database, agent.cluster = self.server, DATABASE, self.cluster
-        agent.tail = LogTail(self.cluster)
+        attach(agent, self.cluster, self.server)
         self.wait_captured(agent.start())
         self.note_toml("mapping", MAPPING)
-        wait_for("the documents", lambda: self.cluster.try_ctl("compare", "documents", "--dir", self.uploads).code == 0)
+        wait_no_difference(self.cluster.try_ctl, "documents", "--dir", self.uploads)
         os.mkdir(self.path("warm"))
         sink.write_sections(self.cluster, f'[sink]\ndsn = "{self.server.create_database("siaga")}"\n'
                                           f'[documents_sink]\ndir = "{self.path("warm")}"\n').start()

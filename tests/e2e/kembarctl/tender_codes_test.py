@@ -5,16 +5,22 @@
 import re
 
 from cluster import main, program, run, wait_for
-from pg_case import DATABASE
-from spse_office import SpseOfficeCase
-from takeover_case import tree
+from local_office import tree
+from pg_case import DATABASE, PgTest
+from spse_office import open_spse_office
+from waits import wait_recorded
 
 
 def flat(text):
     return " ".join(text.split())
 
 
-class TenderCodes(SpseOfficeCase):
+class TenderCodes(PgTest):
+    def setUp(self):
+        super().setUp()
+        self.office = open_spse_office(self)
+        self.cluster, self.tebo, self.spse = self.office.cluster, self.office.tebo, self.office.application.spse
+
     def narrow(self, *words):
         done = run(program("kembarctl"), "--node", self.cluster.addresses, *map(str, words), env={"COLUMNS": "80"})
         self.assertLessEqual(max(map(len, done.out.splitlines())), 80, done.out)
@@ -64,7 +70,7 @@ class TenderCodes(SpseOfficeCase):
         first, second, third = self.spse.tenders[1:4]
         key = first.package.split("/")[1]
         self.tebo.server.sql(DATABASE, f"INSERT INTO lelang_seleksi VALUES ({key}, {second.package.split('/')[1]}, 0)")
-        self.wait_recorded(self.tebo)
+        wait_recorded(self.tebo)
         for words in (("package", "show"), ("report",)):
             done = self.cluster.ctl("--output", "json", *words, key)
             self.assertEqual(done.json()["package"], first.package)
@@ -78,7 +84,7 @@ class TenderCodes(SpseOfficeCase):
     def check_lost_site(self):
         one = self.spse.tenders[5]
         self.cluster.wait_level()
-        self.lose(self.tebo)
+        self.office.lose(self.tebo)
         wait_for("jambi to miss tebo", lambda: "Complete up to" in self.page("jambi", "complete"))
         rows = self.page("jambi", "complete").split("<tr")[2:]
         self.assertTrue(rows)

@@ -5,6 +5,7 @@
 import os
 
 from cluster import ClusterTest, main, wait_for
+from waits import wait_safe
 
 # These calls do not return while the file $GATE exists.
 HANGING_DISK = """
@@ -27,7 +28,7 @@ class HangingDiskTest(ClusterTest):
         cluster.start("tebo")
         cluster.create_log("tebo")
         self.assertEqual(cluster.append("a", "isi").code, 0)
-        wait_for("the log to be safe", lambda: cluster.status()["safe"])
+        wait_safe(cluster.status)
 
         self.path("gate", "")
         self.assertEqual([node["reachable"] for node in cluster.status()["nodes"]], [True, True])

@@ -24,6 +24,7 @@ from init_case import InitCase
 from page_case import Visitor, add_page
 from s3_servers import start_s3
 from takeover_case import TakeoverCase
+from waits import wait_recorded
 
 PROGRAMS = ("kembard", "kembar-agent", "kembarctl", "kembar-notify")
 CONNECTIONS = 2_200  # more than twice the limit of one address
@@ -146,7 +147,7 @@ class LifeTest(Traced, WithBucket, TakeoverCase):
     def test_capture_connections_drill_archive_and_takeover(self):
         tebo, jambi, nodes = self.tebo, self.jambi, self.cluster
         self.store_bid(tebo)
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         self.assertEqual(run(program("kembar-agent"), "--config", tebo.agent.config_path, "--guard").code, 0)
         for _ in range(CONNECTIONS):
             with socket.create_connection(("127.0.0.1", nodes["tebo"].port)) as connection:

@@ -10,6 +10,7 @@ import ssl
 
 from cluster import free_port, main, run, wait_for
 from notify_case import MailServer, NotifyCase, Webhook, mail_to, webhook_to
+from waits import wait_safe
 
 LOGS = int(os.environ.get("KEMBAR_LOGS", "30"))
 
@@ -18,7 +19,7 @@ class NotifyTest(NotifyCase):
     def test_alarms_reach_people_once_and_end(self):
         cluster = self.start_cluster("tebo", "jambi")
         cluster.append("item", "data")
-        wait_for("the log to be safe", lambda: cluster.status()["safe"])
+        wait_safe(cluster.status)
         mail, chat = self.serve(MailServer), self.serve(Webhook)
         self.configure(cluster, mail_to(mail.port) + webhook_to(chat, 'fields = {chat_id = -1}\nlanguage = "id"'))
         self.notify()

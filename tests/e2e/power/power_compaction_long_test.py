@@ -6,9 +6,10 @@
 import shutil
 
 from cluster import main, say, wait_for
+from content_releases import SHORT_WAIT
 from documents_case import snapshot
 from power import Computer, Trap, cut
-from release_case import SHORT_WAIT, ReleaseCase
+from release_case import ReleaseCase
 
 
 class Compaction(ReleaseCase):
@@ -64,13 +65,13 @@ class Compaction(ReleaseCase):
             self.write(path, dump)
             self.identical(self.cluster)
             self.remove(path)
-            order, records = self.order(path)["id"], self.cluster.records()
+            order, records = self.releases.order(path)["id"], self.cluster.records()
             self.trap.set(number, f"*/{name}-root/data/blobs/packs/*")
-            self.sign_at_both(order)
+            self.releases.sign_at_both(order)
             wait_for("the replacement of the pack", self.trap.sprung)
             self.cut_and_judge(list(self.computers), records)
-            self.wait_done(order)
-            self.wait_erased(dump)
+            self.releases.wait_released(order)
+            self.releases.wait_erased(dump)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import os
 
 from backlog_case import MB, REPAIRS, BacklogCase
 from cluster import main, wait_for
+from waits import wait_safe
 
 
 class BacklogFaultsTest(BacklogCase):
@@ -18,7 +19,7 @@ class BacklogFaultsTest(BacklogCase):
     def check_fault_is_told(self):
         wait_for("the advice to find the fault", lambda: "doctor" in self.advice("jambi").get("source-stale", ""),
                  240, poll_s=2)
-        self.wait_states(["incomplete", "complete", "complete"], 180, poll_s=2)
+        self.wait_packages(["incomplete", "complete", "complete"], 180, poll_s=2)
         self.assertIn("The transfer of uploads has stopped", self.screen(self.cluster["jambi"], "status"))
         self.assertIn("do not ask for a new upload yet", self.text(1))
         self.assertNotIn("upload it again", self.page(self.cluster["jambi"], "/package?package=paket/1&lang=en"))
@@ -36,22 +37,22 @@ class BacklogFaultsTest(BacklogCase):
         self.limit_link("1")
         self.check_fault_is_told()
         self.limit_link("0")
-        self.wait_safe()
+        wait_safe(self.cluster.status, 120, poll_s=1)
 
     def test_a_file_that_was_missing_before_stays_missing(self):
         self.open_safe_office()
         self.announce(3, "never.rhs")
         self.attach(3, 3)
-        self.wait_states(["complete", "complete", "incomplete"])
+        self.wait_packages(["complete", "complete", "incomplete"])
         self.begin_backlog()
         self.wait_old_recovery_point()
-        self.wait_states(["arriving", "complete", "incomplete"])
+        self.wait_packages(["arriving", "complete", "incomplete"])
         self.assertIn("package list --state incomplete", self.screen(self.cluster["tebo"], "status"))
 
     def test_a_link_that_was_fast_before_is_not_called_stalled(self):
         self.open_safe_office()
         self.bid(2, 100 * MB)
-        self.wait_states(["complete"] * 3)
+        self.wait_packages(["complete"] * 3)
         wait_for("the first bid", lambda: self.cluster["jambi"].metric("kembar_blob_bytes") >= 100 * MB)
         self.begin_backlog()
         self.wait_old_recovery_point()
@@ -62,7 +63,7 @@ class BacklogFaultsTest(BacklogCase):
         with open(os.path.join(self.uploads, "slow.rhs"), "wb", buffering=0) as file:
             advice = wait_for("the warning", lambda: file.write(self.content(1000)) and self.advice("jambi"), 180, 1)
         self.assertRegex(advice["source-stale"], "^wait")
-        self.wait_safe()
+        wait_safe(self.cluster.status, 120, poll_s=1)
 
     def test_a_backlog_that_lasts_raises_its_alarm_and_survives_a_restart(self):
         self.open_safe_office('upload_limit = "100KiB"')

@@ -5,6 +5,7 @@
 """A bid that travels for minutes is arriving. All views at both sites say for how long, and advise only waiting."""
 from backlog_case import MB, REPAIRS, BacklogCase
 from cluster import main
+from waits import wait_safe
 
 ESTIMATE = r"Uploads are arriving, with [\d.]+ MB left\. At the \w+ \w+, that takes about \d+ min"
 
@@ -16,7 +17,7 @@ class BacklogTest(BacklogCase):
         self.bid(1, 40 * MB)
         self.bid(2, 50_000)
         self.wait_old_recovery_point()
-        self.wait_states(["arriving", "complete", "complete"])
+        self.wait_packages(["arriving", "complete", "complete"])
         for node in self.cluster:
             status = self.cluster.status(node.name)
             self.assertEqual((status["safe"], [alarm["id"] for alarm in status["alarms"]]), (False, ["source-stale"]))
@@ -33,8 +34,8 @@ class BacklogTest(BacklogCase):
         self.assertIn("Unggahan sedang dikirim", self.text(1, "id"))
 
         self.limit_link("0")
-        self.wait_safe()
-        self.wait_states(["complete"] * 3)
+        wait_safe(self.cluster.status, 120, poll_s=1)
+        self.wait_packages(["complete"] * 3)
         self.assertIsNone(self.cluster.status()["backlog"])
 
 

@@ -59,13 +59,13 @@ class DiskFillsTest(ReleaseCase):
         self.assertIn(DUMP, self.type("kembarctl space").out)
         os.remove(os.path.join(self.uploads, DUMP))
         wait_for("the order", lambda: self.type("kembarctl release order *", PATH=DUMP).code == 0, 60, 1)
-        (order,) = self.release("list")
+        (order,) = self.releases.run("list")
         for site in ("tebo", "jambi"):
             wait_for(f"the signature of {site}", lambda site=site: self.type(
                 "kembarctl release sign *", "--at", site, ID=order["id"]).code == 0, 30, 1)
         self.cluster.append("row", "new rows keep coming", "--timeout", "2")
         self.expect_safe()
-        self.assertEqual(self.listed(order["id"])["state"], "done")
+        self.assertEqual(self.releases.listed(order["id"])["state"], "done")
 
     def expect_safe(self):
         try:
@@ -73,7 +73,7 @@ class DiskFillsTest(ReleaseCase):
             wait_for("the room", lambda: all(self.stored(node) < 16 * MIB for node in self.cluster), 60, 1)
             wait_for("Safe", lambda: self.type("kembarctl status").out.startswith("Safe"), 90, 1)
         except AssertionError as error:
-            raise AssertionError(f"{error}: {self.type('kembarctl status')} {self.release('list')}") from error
+            raise AssertionError(f"{error}: {self.type('kembarctl status')} {self.releases.run('list')}") from error
         self.identical(self.cluster)
 
     def check_full_disk(self, site, mode="max-protection"):

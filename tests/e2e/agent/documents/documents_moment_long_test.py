@@ -10,6 +10,7 @@ import time
 from chaos_faults import FAKETIME
 from cluster import main, wait_for
 from documents_case import DocumentsCase, read
+from waits import wait_recovery_point
 
 MIB = 1 << 20
 THIN = 'canary_every_s = 2\nupload_limit = "512KiB"'
@@ -21,15 +22,14 @@ class Moment(DocumentsCase):
         self.cluster = self.start_cluster("tebo", "jambi")
         self.first = self.write("paket/1/a.pdf", b"pertama")
         self.agent = self.start_agent(self.cluster, THIN)
-        self.wait_moment(time.time())
+        self.pass_recovery_point(time.time())
 
-    def wait_moment(self, after, meanwhile=lambda: None):
-        def passed():
+    def pass_recovery_point(self, after, meanwhile=lambda: None):
+        def status():
             meanwhile()
-            until = self.cluster.status()["safe_until"]
-            return until and datetime.datetime.fromisoformat(until).timestamp() > after
+            return self.cluster.status()
 
-        wait_for("the moment", passed, 120)
+        wait_recovery_point(status, after, 120)
 
     def check_waiting_bid(self, change):
         """`change` takes a bid that is on its way, and returns what it has left as paket/2/b.rhs."""
@@ -39,7 +39,7 @@ class Moment(DocumentsCase):
         self.agent.start()
         wait_for("its first chunks", lambda: (self.agent.documents("bytes_sent_total") or 0) >= 2 * MIB)
         content = change(path)
-        self.wait_moment(accepted)
+        self.pass_recovery_point(accepted)
         target, _ = self.restore_documents(self.cluster, "--at", "jambi")
         self.assertTrue(read(os.path.join(target, "paket/2/b.rhs")) == content)
 
@@ -78,7 +78,7 @@ class Moment(DocumentsCase):
                 files.pop(0).close()
 
         overlap()
-        self.wait_moment(time.time() + 2, overlap)
+        self.pass_recovery_point(time.time() + 2, overlap)
 
     def test_temporary_files_that_are_copied_do_not_stop_the_moment(self):
         numbers, files = itertools.count(), []
@@ -92,7 +92,7 @@ class Moment(DocumentsCase):
                     self.write(f"paket/{next(numbers)}/b.pdf", read(oldest.name))
                 os.remove(oldest.name)
 
-        self.wait_moment(time.time() + 5, overlap)
+        self.pass_recovery_point(time.time() + 5, overlap)
 
     def test_a_bid_that_is_converted_on_and_on_holds_the_moment_and_is_named(self):
         paths = [self.write("paket/1/tahap0", b"penawaran")]
@@ -108,13 +108,13 @@ class Moment(DocumentsCase):
         wait_for("the note", lambda: convert() or "tahap" in str(self.cluster.status()["notes"]))
         self.assertLess(datetime.datetime.fromisoformat(self.cluster.status()["safe_until"]).timestamp(), accepted)
         files.pop().close()
-        self.wait_moment(accepted)
+        self.pass_recovery_point(accepted)
 
     def test_a_storm_of_new_owners_costs_no_reading(self):
         large = self.write("paket/1/besar.pdf", bytes(5 * MIB))
         self.agent.terminate()
         self.agent.write_config(self.cluster, self.uploads, 'audit_limit = "1KiB"').start()
-        self.wait_moment(time.time())
+        self.pass_recovery_point(time.time())
         self.cluster["jambi"].pause()  # the agent is busy with waiting
         self.write("paket/2/b.pdf", b"kedua")
         for _ in range(30_000):
@@ -123,7 +123,7 @@ class Moment(DocumentsCase):
         # After this, the agent reads the log's list of files again, and scans the folder.
         wait_for("an append to time out", lambda: "not acknowledged" in self.agent.log_tail(20))
         self.cluster["jambi"].resume()
-        self.wait_moment(time.time())
+        self.pass_recovery_point(time.time())
         self.assertEqual(self.agent.documents("events_lost_total"), 0)
 
     def test_the_canary_is_fresh_on_a_file_server_with_another_clock(self):

@@ -12,6 +12,7 @@ import time
 
 from cluster import main, run, wait_for
 from foreign_files import CAPABILITIES, ForeignFilesCase, as_nobody
+from waits import wait_shown
 
 FILES = [f"paket/{number % 3}/{number}.pdf" for number in range(150)]
 
@@ -21,7 +22,7 @@ class LostFolderTest(ForeignFilesCase):
         for path in FILES:
             self.begin_upload(path, path.encode()).close()
         self.agent = self.launch(self.make_agent(more), before)
-        self.wait_safe()
+        wait_shown(lambda: self.cluster.try_ctl("status").out, r"\ASafe")
 
     def restart_with_settle_ms(self, settle_ms, before):
         self.agent.terminate()
@@ -29,10 +30,7 @@ class LostFolderTest(ForeignFilesCase):
         config.write_text(re.sub(r"settle_ms = \d+", f"settle_ms = {settle_ms}", config.read_text("utf-8")), "utf-8")
         self.launch(self.agent, before)
 
-    def wait_safe(self):
-        wait_for("Safe", lambda: self.cluster.try_ctl("status").out.startswith("Safe"), 60)
-
-    def wait_incident(self):
+    def wait_first_incident(self):
         return wait_for("an incident", lambda: self.cluster.ctl_json("incident", "list"), 40)[0]
 
     def restore(self, moment):
@@ -43,7 +41,7 @@ class LostFolderTest(ForeignFilesCase):
     def assert_goes_on(self):
         """Only in a folder that the agent believes does it record a deletion."""
         self.upload("paket/1/new.pdf")
-        self.wait_safe()
+        wait_shown(lambda: self.cluster.try_ctl("status").out, r"\ASafe")
         os.remove(f"{self.uploads}/paket/1/new.pdf")
         wait_for("the deletion", lambda: self.sizes("paket/1/new.pdf") == [5, None])
         self.assertEqual([path for path in FILES if not os.path.exists(f"{self.uploads}/{path}")], [])
@@ -72,14 +70,14 @@ class LostFolderTest(ForeignFilesCase):
         for path in FILES:  # as slowly as in a large folder
             os.remove(f"{self.uploads}/{path}")
             time.sleep(0.02)
-        self.wait_incident()
+        self.wait_first_incident()
         self.assertEqual(self.sizes(FILES[0]), [len(FILES[0])])
 
     def test_the_canary_is_newer_than_the_last_good_moment(self):
         self.open_office([], "canary_every_s = 1\n")
         for path in FILES:
             os.remove(f"{self.uploads}/{path}")
-        number = self.wait_incident()["id"]
+        number = self.wait_first_incident()["id"]
         self.assertIn(f"kembarctl incident close {number} ", self.cluster.ctl("incident", "list").out)
         canaries = len(self.sizes(".kembar-canary"))
         wait_for("later canaries", lambda: len(self.sizes(".kembar-canary")) > canaries + 3)
@@ -95,7 +93,7 @@ class LostFolderTest(ForeignFilesCase):
         os.rename(self.uploads, self.path("disk"))
         os.mkdir(self.uploads, 0o755)
         self.launch(self.agent, as_nobody(CAPABILITIES))
-        self.wait_incident()
+        self.wait_first_incident()
         self.upload("hidden.pdf")
         self.assertEqual(self.agent.documents("held_deletions"), len(FILES))
         if run("mount", "--bind", self.path("disk"), self.uploads).code != 0:

@@ -11,6 +11,7 @@ import shlex
 
 from cluster import main, program, run, wait_for
 from pg_case import DATABASE, CaptureTest
+from small_office import capture_database
 
 
 class AccessTest(CaptureTest):
@@ -40,11 +41,8 @@ class AccessTest(CaptureTest):
                                               " WHERE application_name ~ '^epns' AND pid <> pg_backend_pid()")
 
     def test_each_loss_has_its_cause_and_one_repair(self):
-        server = self.server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, "CREATE TABLE paket (id int PRIMARY KEY)")
-        self.agent = self.start_agent(self.start_cluster("tebo", "jambi"), server, mapping="")
-        self.wait_captured(self.agent)
+        server, _, self.agent = capture_database(self, "CREATE TABLE paket (id int PRIMARY KEY)")
+        self.server = server
 
         server.admin.sql(DATABASE, f"REVOKE epns FROM kembar; REVOKE CREATE ON DATABASE {DATABASE} FROM kembar")
         self.wait_cause("canary-off", "access-lacking")

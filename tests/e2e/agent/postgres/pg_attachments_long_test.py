@@ -30,7 +30,7 @@ class ManyAttachmentsTest(AttachmentsCase):
         self.use_mapping(self.shipped + FILES)
         self.identical(self.cluster, seconds=120)
         self.wait_captured(self.agent)
-        self.wait_states(["complete"] * 6 + ["incomplete"] * 3, seconds=180, poll_s=3)
+        self.wait_packages(["complete"] * 6 + ["incomplete"] * 3, seconds=180, poll_s=3)
         began = time.monotonic()
         self.assertEqual(sum(package["documents"] for package in self.cluster.packages()), len(stored))
         say(f"package list took {time.monotonic() - began:.2f} s for {FILES_IN_ALL} files")

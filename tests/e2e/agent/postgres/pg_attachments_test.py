@@ -35,13 +35,13 @@ class AttachmentsTest(AttachmentsCase):
         self.write("2019/diubah.pdf", self.announce(14, "2019/diubah.pdf")[::-1])
         self.identical(self.cluster)
         self.wait_captured(self.agent)
-        self.wait_states([WHOLE, LACKS, LACKS, LACKS, LACKS, WHOLE, LACKS, WHOLE])
+        self.wait_packages([WHOLE, LACKS, LACKS, LACKS, LACKS, WHOLE, LACKS, WHOLE])
         self.check_texts()
         self.check_documents_follow()
         for name in ("hilang", "pendek", "diubah"):
             self.write(f"2019/{name}.pdf", self.sent[f"2019/{name}.pdf"])
         self.upload(15, "2019/terlambat.pdf")
-        self.wait_states([WHOLE] * 8)
+        self.wait_packages([WHOLE] * 8)
         self.check_rows_follow()
 
     def check_texts(self):
@@ -92,7 +92,7 @@ class AttachmentsTest(AttachmentsCase):
         self.assertEqual(self.agent.terminate(), 0)
         self.sql("DELETE FROM content WHERE ctn_id_content = 12")
         self.agent.start()
-        self.wait_states([WHOLE, LACKS, WHOLE, WHOLE, WHOLE, WHOLE, LACKS, WHOLE])
+        self.wait_packages([WHOLE, LACKS, WHOLE, WHOLE, WHOLE, WHOLE, LACKS, WHOLE])
 
     def received(self):
         return {item["item"]: item["time"] for item in self.show(1)["items"] if "stored_in" in item}
@@ -114,7 +114,7 @@ class AttachmentsTest(AttachmentsCase):
         self.use_mapping(self.shipped)
         self.identical(self.cluster)
         self.wait_captured(self.agent)
-        self.wait_states(["unproven"] * 2)
+        self.wait_packages(["unproven"] * 2)
         self.assertRegex(self.text(1), "^Unproven: rows complete, files not assigned")
         self.assertRegex(self.text(1, "id"), "^Belum terbukti: baris lengkap, file belum dikaitkan")
         self.assertEqual(len(self.cluster.ctl_json("package", "list", "--state", "unproven")), 2)
@@ -126,12 +126,12 @@ class AttachmentsTest(AttachmentsCase):
 
         self.use_mapping(self.shipped + BY_PATH)
         wait_for("the file to move", lambda: self.received() == first, 60)
-        self.wait_states([WHOLE, WHOLE])
+        self.wait_packages([WHOLE, WHOLE])
         self.assertIn("a missing file cannot be noticed", self.text(2))
 
         self.use_mapping(self.shipped + FILES)
         wait_for("the file to move back", lambda: ("-", "document/1/penawaran.pdf") in self.living(), 60)
-        self.wait_states([WHOLE, LACKS])
+        self.wait_packages([WHOLE, LACKS])
         self.assertEqual(self.received(), first)
         self.assertNotIn("cannot be noticed", self.text(1))
 
@@ -153,7 +153,7 @@ class AttachmentsTest(AttachmentsCase):
 
         self.use_mapping(self.shipped)
         wait_for("all to be as at first", lambda: self.living() == before, 60)
-        self.wait_states(["unproven"] * 2)
+        self.wait_packages(["unproven"] * 2)
         self.assertEqual(self.server.checksum(DATABASE), rows)
         self.check_member_waits_over_a_restart()
 

@@ -7,6 +7,8 @@ import signal
 
 from cluster import main, payload_of, say, wait_for
 from pg_case import DATABASE, PUBLICATION, CaptureTest
+from small_office import capture_database
+from waits import wait_metric
 
 SCHEMA = """
 CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1);
@@ -23,26 +25,18 @@ class Audit(CaptureTest):
         table, = [t for t in agent.tail.json("audit/postgres/epns")["tables"] if t["name"] == "public.t"]
         return table["missing"], table["extra"], table["differing"]
 
-    def wait_metric(self, agent, name, test):
-        wait_for(f"the metric {name}", lambda: test(agent.metric("kembar_agent_" + name) or 0))
-
     def check_metrics(self, server, agent):
-        self.wait_metric(agent, "reconciled_rows_total", lambda rows: rows == 3)
+        wait_metric(agent, "kembar_agent_reconciled_rows_total", lambda rows: rows == 3)
         batches = agent.metric("kembar_agent_batches_total")
         began = float(server.sql(DATABASE, "SELECT extract(epoch FROM now()); INSERT INTO t VALUES (3, 3)"))
-        self.wait_metric(agent, "committed_timestamp_seconds", lambda time: began <= time < began + 600)
+        wait_metric(agent, "kembar_agent_committed_timestamp_seconds", lambda time: began <= time < began + 600)
         self.assertGreater(agent.metric("kembar_agent_batches_total"), batches)
         for name in ("kembar_agent_unmapped_rows", "kembar_agent_unmapped_rows_total"):
             self.assertEqual(agent.labelled(name, source="postgres/epns", table="public.t"), 1)
 
     def test_audit_without_repair(self):
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, SCHEMA)
-        cluster = self.start_cluster("tebo", "jambi")
         mapping = self.path("paket.toml", '[[package]]\ntable = "public.paket"\nprefix = "paket/"\n')
-        agent = self.start_agent(cluster, server, mapping=mapping, audit_repair="false")
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(self, SCHEMA, mapping, audit_repair="false")
         self.check_metrics(server, agent)
         for key in (1, 9):
             cluster.ctl("append", "--package", "-", "--item", f"row/public.t/{key}", "--file",
@@ -56,17 +50,13 @@ class Audit(CaptureTest):
         self.assertIn("found 2 differences", agent.get("/healthz")[1])
         self.assertEqual(agent.metric("kembar_agent_audit_repaired_total"), 0)
         server.sql(DATABASE, f"ALTER PUBLICATION {PUBLICATION} DROP TABLE t")
-        self.wait_metric(agent, "reconciled_rows_total", lambda rows: rows == 5)
+        wait_metric(agent, "kembar_agent_reconciled_rows_total", lambda rows: rows == 5)
         self.assertEqual(self.audit(agent), (0, 0, 0))
         say("an audit without repair leaves the log as it is, until the table is captured again")
 
     def test_a_row_in_two_packages_among_many_tables(self):
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, SCHEMA + "".join(f"CREATE TABLE t{n} AS SELECT 1 AS v FROM t;" for n in range(9)))
-        cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(cluster, server, mapping="")
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(
+            self, SCHEMA + "".join(f"CREATE TABLE t{n} AS SELECT 1 AS v FROM t;" for n in range(9)))
         cluster.ctl("append", "--package", "paket/9", "--item", "row/public.t/1", "--file",
                     self.path("kembar.json", '{"id":"1","v":"1"}'))
         server.sql(DATABASE, "INSERT INTO paket VALUES (2)")
@@ -84,12 +74,7 @@ class Audit(CaptureTest):
         self.assertEqual(versions, [("-", "put"), ("paket/9", "put"), ("paket/9", "delete")])
 
     def test_a_repair_and_an_unlogged_table_are_told(self):
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, SCHEMA)
-        cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(cluster, server, mapping="")
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(self, SCHEMA)
         cluster.ctl("append", "--package", "-", "--item", "row/public.t/1", "--file",
                     self.path("lain.json", '{"id":"1","v":"99"}'))
         server.sql(DATABASE, "INSERT INTO paket VALUES (2)")  # an audit reads the log up to the capture's last batch
@@ -97,7 +82,7 @@ class Audit(CaptureTest):
         agent.process.send_signal(signal.SIGUSR1)
         wait_for("the audit and the one that follows it up", lambda: len(
             [record for record in cluster.records() if record["item"] == "audit/postgres/epns"]) == 2, 60)
-        self.wait_metric(agent, "audit_differences", lambda rows: rows == 0)
+        wait_metric(agent, "kembar_agent_audit_differences", lambda rows: rows == 0)
         self.assertIn("found 1 difference", agent.get("/healthz")[1], "the repair has ended its own alarm")
         self.assertEqual(self.audit(agent), (0, 0, 0))
         wait_for("the alarm to end", lambda: "difference" not in agent.get("/healthz")[1])

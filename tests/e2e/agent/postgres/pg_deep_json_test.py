@@ -5,6 +5,7 @@
 from authors_case import SOURCES, lines_of
 from cluster import main, wait_for
 from pg_case import DATABASE, CaptureTest
+from small_office import capture_database
 
 DEEP = '{"a":' + "[" * 150_000 + "]" * 150_000 + ',"b":1,"c":2}'
 READERS = ("status", "check", "recovery", "audit", "incident list", "source list", "release list", "account list",
@@ -13,14 +14,10 @@ READERS = ("status", "check", "recovery", "audit", "incident list", "source list
 
 class DeepJsonTest(CaptureTest):
     def test_in_a_column(self):
-        server = self.start_server()
-        server.create_database(DATABASE)
         insert = ("INSERT INTO formulir (a, b, c) SELECT deep::json, deep::jsonb, repeat(deep, 20)"
                   " FROM concat(repeat('[', 5000), repeat(']', 5000)) deep")
-        server.sql(DATABASE, "CREATE TABLE formulir (id serial PRIMARY KEY, a json, b jsonb, c text);" + insert)
-        cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(cluster, server, mapping="")
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(
+            self, "CREATE TABLE formulir (id serial PRIMARY KEY, a json, b jsonb, c text);" + insert)
         server.sql(DATABASE, insert)
         self.wait_captured(agent)
         self.restore(cluster, "jambi", server, "pulih")

@@ -5,17 +5,14 @@
 import os
 
 from cluster import main, wait_for
-from pg_case import DATABASE, CaptureTest
+from pg_case import CaptureTest
+from small_office import capture_database
 
 
 class FirstMoment(CaptureTest):
     def copy(self, sql):
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, f"CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); ANALYZE t; {sql}")
-        cluster = self.start_cluster("tebo", "jambi")
-        self.wait_captured(self.start_agent(cluster, server, mapping="", large_objects_every_s="3600"))
-        return server, cluster
+        schema = f"CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); ANALYZE t; {sql}"
+        return capture_database(self, schema, large_objects_every_s="3600")[:2]
 
     def status(self, cluster):
         return cluster.try_ctl("--output", "json", "status").out

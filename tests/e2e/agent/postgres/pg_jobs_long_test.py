@@ -10,11 +10,12 @@ import time
 from pathlib import Path
 
 from cluster import main, wait_for
-from incident_case import MAPPING, TABLES
 from pg_case import DATABASE
 from pg_releases import fetch
 from pg_session import ask, open_session
 from routine_case import RoutineCase
+from small_office import MAPPING, TABLES
+from waits import wait_recovery_point
 
 QUICK = "canary_every_s = 1\n"  # the moment is then reported sooner
 OFTEN = QUICK + "schema_check_every_s = 1\n"
@@ -45,7 +46,7 @@ class Schema(JobCase):
         log = Path(self.server.log_path)
         pid, stamp = re.search(r"(\[\d+\]) epns-agent .*PREPARE (\w+) AS WITH schemas", log.read_text()).groups()
         dumps, read, began = self.dumps(), len(log.read_text()), time.time()
-        wait_for("an idle minute", lambda: self.moment() > began + 62, 180, poll_s=2)
+        wait_recovery_point(self.cluster.status, began + 62, 180, poll_s=2)
         self.assertEqual(self.dumps(), dumps)
         scans = re.findall(rf"{re.escape(pid)} .*EXECUTE {stamp}\n", log.read_text()[read:])
         self.assertIn(len(scans), range(1, 15), "only the canary and autovacuum have written")

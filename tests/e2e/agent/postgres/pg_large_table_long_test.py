@@ -8,6 +8,7 @@ import signal
 
 from cluster import main, wait_for
 from pg_case import DATABASE, CaptureTest
+from waits import wait_metric
 
 ROWS = 650_000
 
@@ -22,10 +23,10 @@ class LargeTable(CaptureTest):
                                       INSERT INTO akses SELECT generate_series(1, {ROWS}), 1""")
         self.cluster = self.start_cluster("tebo", "jambi")
         self.agent = self.start_agent(self.cluster, self.server, mapping="")
-        self.wait_metric("reconciliations_total", 1)
+        self.wait_at_least("reconciliations_total", 1)
 
-    def wait_metric(self, name, least):
-        wait_for(name, lambda: (self.agent.metric("kembar_agent_" + name) or 0) >= least, 600)
+    def wait_at_least(self, name, least):
+        wait_metric(self.agent, "kembar_agent_" + name, lambda value: value >= least, 600)
 
     def readings(self):
         return self.server.log_tail(1_000_000).count('COPY "public"."akses"')
@@ -41,7 +42,7 @@ class LargeTable(CaptureTest):
         server, admin = self.server, self.server.admin
         server.set(synchronous_standby_names=self.agent.name)
         server.reload()
-        self.wait_metric("synchronous", 1)
+        self.wait_at_least("synchronous", 1)
         before = self.readings()
         self.agent.process.send_signal(signal.SIGUSR1)
         wait_for("the audit to begin", lambda: "audit begins" in self.agent.log_tail(), 300)
@@ -52,7 +53,7 @@ class LargeTable(CaptureTest):
             self.assertEqual(self.agent.metric("kembar_agent_reconciliations_total"), 1, "the audit has ended")
         finally:
             os.kill(reader, signal.SIGCONT)
-        self.wait_metric("reconciliations_total", 2)
+        self.wait_at_least("reconciliations_total", 2)
         self.assertEqual(self.agent.metric("kembar_agent_audit_differences"), 0)
         self.assertEqual(self.readings() - before, 1)
         server.set(synchronous_standby_names="")
@@ -62,7 +63,7 @@ class LargeTable(CaptureTest):
         before, rows = self.readings(), self.agent.metric("kembar_agent_reconciled_rows_total")
         self.server.sql(DATABASE, f"ALTER TABLE akses ALTER {column} TYPE int"
                                   f" USING CASE WHEN id <= 5 THEN -id ELSE {column} END")
-        self.wait_metric("reconciliations_total", copies)
+        self.wait_at_least("reconciliations_total", copies)
         self.assertEqual(self.agent.metric("kembar_agent_reconciled_rows_total") - rows, corrections)
         self.assertEqual(self.readings() - before, 1)
 

@@ -12,11 +12,12 @@ import time
 
 import pg_releases
 from cluster import main, say, wait_for
-from incident_case import TABLES
 from pg_case import DATABASE
 from pg_session import ask, open_session
 from proxied_case import ProxiedTest
+from small_office import TABLES, times_said
 from vanished_case import VanishedCase, spoil
+from waits import wait_copied
 
 ROWS = 3000
 # The table is larger than what the socket of the copy can hold.
@@ -48,15 +49,11 @@ class LetGo(VanishedCase, ProxiedTest):
         began = time.monotonic()
         self.sql(statement)
         say(f"on 1 Mbit/s, {statement} has waited {time.monotonic() - began:.1f} s")
-        self.assertGreater(self.said("it lets go"), 0)
+        self.assertGreater(times_said(self.agent, "it lets go"), 0)
         self.line.backward.bytes_per_s = 0
 
-    def wait_copied(self):
-        wait_for("the table to be whole", lambda: "storage" in (
-            self.agent.tail.update().json("table/public.surat") or {}), 120)
-
     def check_sent(self, times):
-        self.wait_copied()
+        wait_copied(self.agent, "surat", 120)
         self.assertEqual(self.at_mirror("SELECT count(*) FROM surat"), str(ROWS))
         sent = sum(one["item"].startswith("row/public.surat/") for one in self.cluster.records())
         self.assertEqual((sent, self.agent.metric("kembar_agent_reconnects_total"), self.incidents()),
@@ -115,7 +112,7 @@ class LetGo(VanishedCase, ProxiedTest):
         migration = shlex.join([*self.server.psql_args(DATABASE), "-c", "DROP SEQUENCE IF EXISTS paket_id_seq CASCADE"])
         os.chmod(self.path("pg_dump", f'#!/bin/sh\n{migration} >&2\nexec {self.server.programs}/pg_dump "$@"\n'), 0o755)
         self.wait_captured(self.agent.start(env={"PATH": f"{self.folder}:{os.environ['PATH']}"}))
-        self.assertEqual(self.said("the dump is repeated: paket_id_seq"), 1)
+        self.assertEqual(times_said(self.agent, "the dump is repeated: paket_id_seq"), 1)
 
     def test_a_copy_holds_no_catalog_and_lets_go_when_the_watch_is_blind(self):
         self.prepare()
@@ -130,10 +127,10 @@ class LetGo(VanishedCase, ProxiedTest):
             self.sql("BEGIN; LOCK surat; COMMIT")
         finally:
             os.kill(watch, signal.SIGCONT)
-        self.assertGreater(self.said("the watch is blind"), 0)
+        self.assertGreater(times_said(self.agent, "the watch is blind"), 0)
         self.line.backward.bytes_per_s = 0
         self.line.heal()
-        self.wait_copied()
+        wait_copied(self.agent, "surat", 120)
         self.assertEqual(self.at_mirror("SELECT count(*) FROM surat"), str(ROWS))
 
     def longest_login(self, before_each):
@@ -160,7 +157,7 @@ class LetGo(VanishedCase, ProxiedTest):
         alone, beside = self.longest_login(lambda: None), self.longest_login(copy_again)
         say(f"PostgreSQL {self.server.major()}: the longest login took {alone:.2f} s alone, {beside:.2f} s with Kembar")
         self.line.backward.bytes_per_s = 0
-        self.wait_copied()
+        wait_copied(self.agent, "surat", 120)
         self.assertEqual(self.at_mirror("SELECT count(*) FROM tawaran"), self.sql("SELECT count(*) FROM tawaran"))
 
     def test_maintenance_on_10(self):
@@ -205,7 +202,7 @@ class LetGo(VanishedCase, ProxiedTest):
         lost = ROWS - 1 - int(self.sql("SELECT count(isi) FROM surat"))
         self.agent.start()
         self.wait_open("rows-vanished", lost)
-        self.wait_copied()
+        wait_copied(self.agent, "surat", 120)
         self.assertEqual(self.at_mirror("SELECT count(*) FROM surat"), str(ROWS - 1))
 
 

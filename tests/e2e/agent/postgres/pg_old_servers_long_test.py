@@ -11,6 +11,7 @@ import unittest
 from cluster import die_with_parent, main, program, run, say, wait_for
 from pg_case import DATABASE, PUBLICATION, SLOT, CaptureTest
 from pg_releases import fetch
+from waits import wait_copied
 
 PUBLISHED = "SELECT count(*) FROM pg_publication_tables WHERE tablename = '{}'"
 OPEN = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql' AND backend_xid IS NOT NULL"
@@ -44,10 +45,6 @@ class OldServers(CaptureTest):
         process.stdin.flush()
         return process
 
-    def wait_copied(self, agent, table):
-        wait_for(f"{table} to be copied",
-                 lambda: "storage" in (agent.tail.update().json(f"table/public.{table}") or {}), 60)
-
     def assert_restored(self, cluster, server, agent):
         self.wait_captured(agent)
         self.restore(cluster, "jambi", server, "pulih")
@@ -64,8 +61,8 @@ class OldServers(CaptureTest):
                              "PRIMARY KEY); REVOKE UPDATE, DELETE, TRUNCATE ON jejak FROM CURRENT_USER")
         wait_for("the other table to join", lambda: server.sql(DATABASE, PUBLISHED.format("jejak")) == "1")
         migration.communicate("COMMIT;\n")
-        self.wait_copied(agent, "jejak")
-        self.wait_copied(agent, "baru")
+        wait_copied(agent, "jejak")
+        wait_copied(agent, "baru")
         server.sql(DATABASE, "INSERT INTO baru SELECT generate_series(3, 30); INSERT INTO jejak VALUES (1)")
         self.assert_restored(cluster, server, agent)
         say("a table that was in use when the agent found it: all its later rows are captured")
@@ -82,7 +79,7 @@ class OldServers(CaptureTest):
         before = agent.metric("kembar_agent_reconciliations_total")
         server.sql(DATABASE, f"ALTER PUBLICATION {PUBLICATION} DROP TABLE paket")
         wait_for("a new copy", lambda: agent.metric("kembar_agent_reconciliations_total") > before, 60)
-        self.wait_copied(agent, "paket")
+        wait_copied(agent, "paket")
         self.assertIsNone(writer.poll(), "a statement of the application has failed")
         writer.kill()
         server.sql(DATABASE, "UPDATE paket SET n = -1")
@@ -98,7 +95,7 @@ class OldServers(CaptureTest):
         # The stream has nothing about the truncated table.
         server.sql(DATABASE, "BEGIN; TRUNCATE daftar; INSERT INTO paket VALUES (7); COMMIT")
         self.wait_captured(agent)
-        self.wait_copied(agent, "daftar")
+        wait_copied(agent, "daftar")
         records = cluster.records()
         row = next(r["index"] for r in records if r["item"] == "row/public.paket/7")
         end = next(r["index"] for r in records if r["index"] > row and r["item"].startswith("transaction/"))

@@ -4,10 +4,11 @@
 # Subjects: common/target
 """A database has one writer: the agent on a clone of the server is refused until the source is moved to it.
 `switchover` waits for the last row and sequence, and names an agent that does not answer."""
-from cluster import main, run, wait_for
 from alarm_text import alarm_text
+from cluster import main, run, wait_for
 from pg_case import DATABASE, CaptureTest
 from pg_server import PgServer
+from small_office import capture_database
 
 SOURCE = "postgres/epns"
 SELDOM = {"canary_every_s": "0", "sequences_every_s": "3600", "schema_check_every_s": "3600"}
@@ -15,13 +16,8 @@ SELDOM = {"canary_every_s": "0", "sequences_every_s": "3600", "schema_check_ever
 
 class PgOneWriterTest(CaptureTest):
     def begin(self):
-        cluster = self.start_cluster("tebo", "jambi")
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, "CREATE TABLE penawaran (id serial PRIMARY KEY, harga bigint)")
-        server.sql(DATABASE, "INSERT INTO penawaran (harga) VALUES (1)")
-        agent = self.start_agent(cluster, server, mapping="", **SELDOM)
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(self, """CREATE TABLE penawaran (id serial PRIMARY KEY, harga bigint);
+                                                           INSERT INTO penawaran (harga) VALUES (1)""", **SELDOM)
         wait_for("the source to be listed", lambda: cluster.ctl_json("source", "list"))
         return cluster, server, agent
 

@@ -14,6 +14,7 @@ from cluster import LOG, die_with_parent, free_port, main, program, run, wait_fo
 from pg_case import DATABASE, SLOT, CaptureTest
 from pg_server import bin_dir
 from sink_agent import SinkAgent
+from small_office import capture_database
 
 PGBOUNCER = "/usr/sbin/pgbouncer"
 SESSION = "SELECT pg_backend_pid(), string_agg(name, ' ' ORDER BY name) FROM pg_settings WHERE source = 'session'"
@@ -38,13 +39,9 @@ class Pooler(CaptureTest):
     def test_nothing_stays_on_a_shared_connection(self):
         if not os.path.exists(PGBOUNCER):
             self.skipTest("PgBouncer is not installed (deploy/install-deps.sh test)")
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, "CREATE TABLE paket (id int PRIMARY KEY, nama text); INSERT INTO paket VALUES (5, 'a')")
-        cluster = self.start_cluster("tebo", "jambi")
         mapping = self.path("mapping.toml", '[[package]]\ntable = "public.paket"\nprefix = "paket/"\n')
-        agent = self.start_agent(cluster, server, mapping=mapping)
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(
+            self, "CREATE TABLE paket (id int PRIMARY KEY, nama text); INSERT INTO paket VALUES (5, 'a')", mapping)
         port = self.start_pooler(server)
         dsn, agents_dsn = (server.dsn(DATABASE, port=port, user=role) for role in ("epns", "kembar"))
 

@@ -9,7 +9,9 @@ import subprocess
 from cluster import SOURCE, main, program, run, wait_for
 from pg_case import DATABASE
 from pg_session import ask, open_session
+from small_office import times_said
 from vanished_case import VanishedCase
+from waits import wait_copied
 
 BID = "INSERT INTO tawaran (paket_id) VALUES (1)"
 WAITING = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
@@ -168,12 +170,12 @@ class Standstill(VanishedCase):
         self.admin("SELECT pg_drop_replication_slot('lain2')")
         locker = open_session(self, self.server.admin)
         ask(locker, "BEGIN; LOCK pg_largeobject_metadata")
-        wait_for("a look to fail", lambda: self.said("lock timeout"))
+        wait_for("a look to fail", lambda: times_said(self.agent, "lock timeout"))
         bid_arrives()
         ask(locker, "COMMIT")
         self.admin("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'epns-agent'")
         bid_arrives()
-        wait_for("the copy", lambda: "storage" in self.agent.tail.update().json("table/public.paket"), 90)
+        wait_copied(self.agent, "paket", 90)
         wait_for("the end of the alarm", lambda: "capture-fails" not in self.alarms(), 60)
         self.assertEqual(self.at_mirror("SELECT count(catatan) FROM paket"), "30")
         self.assertEqual(self.agent.metric("kembar_agent_reconnects_total"), 0)

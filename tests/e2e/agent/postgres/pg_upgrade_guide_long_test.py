@@ -8,12 +8,12 @@ import os
 import shutil
 
 from cluster import BIN, main, wait_for
-from incident_case import MAPPING, TABLES
 from machine import Machine
 from pg_case import PgTest
 from pg_releases import fetch
 from pg_server import bin_dir
 from printed import INSTALL, commands_in, guide_page, printed, text_of
+from small_office import MAPPING, TABLES
 
 # Scripts stand in for systemd and sudo.
 SERVER = r"""

@@ -12,6 +12,7 @@ from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
 from pg_server import PgServer, bin_dir
 from printed import INSTALL, RESTORE, printed
+from small_office import times_said
 from vanished_case import VanishedCase
 
 FLOATS = "ALTER TABLE tawaran ADD skor float8 DEFAULT 80.1; CREATE TABLE jejak AS SELECT 80.1::float8 AS n;"
@@ -107,7 +108,7 @@ class Upgrade(VanishedCase):
         self.sql("DROP TABLE tawaran; CREATE TABLE tawaran (id serial PRIMARY KEY, paket_id int, harga numeric)")
         self.cluster.ctl("incident", "expect", "--for", "1h")
         self.check_goes_on()
-        self.assertEqual(self.said("449 rows have left the database"), 1)
+        self.assertEqual(times_said(self.agent, "449 rows have left the database"), 1)
 
     def check_losses(self, accident):
         self.sql("UPDATE tawaran SET harga = 7000 WHERE id = 7")

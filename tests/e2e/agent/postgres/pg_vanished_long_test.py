@@ -11,10 +11,11 @@ import signal
 from unittest import mock
 
 from cluster import main, run, wait_for
-from incident_case import MAPPING, STANDBY
+from incident_case import STANDBY
 from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
 from pg_session import ask, open_session
+from small_office import MAPPING, times_said
 from takeover_case import TakeoverCase
 from vanished_case import VanishedCase, flip, spoil
 
@@ -186,7 +187,7 @@ class Vanished(VanishedCase):
         self.agent.start()
         self.audit()
         self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "449"))
-        self.assertTrue(self.said("idle_replication_slot_timeout"))
+        self.assertTrue(times_said(self.agent, "idle_replication_slot_timeout"))
 
     def test_updates_between_two_migrations_are_no_inserts(self):
         self.capture("CREATE TABLE rekanan (id int PRIMARY KEY, n int);"

@@ -4,6 +4,7 @@
 # Subjects: common/incidents
 """A page of zeros deletes nothing at the mirror, and the alarm's command brings its rows back."""
 from cluster import main, wait_for
+from small_office import times_said
 from vanished_case import VanishedCase, flip
 
 BIDS = "SELECT count(*), sum(harga) FROM tawaran WHERE id <= 450"
@@ -16,7 +17,7 @@ class Vanished(VanishedCase):
         lost = self.damage()
         self.audit()
         incident = self.wait_open("rows-vanished", lost)
-        self.assertIn("30 packages worth Rp 30,000,000 (paket/1, ", self.wait_alarm("jambi", "rows-vanished"))
+        self.assertIn("30 packages worth Rp 30,000,000 (paket/1, ", self.wait_critical("jambi", "rows-vanished"))
 
         self.agent.kill9()
         self.agent.start()
@@ -43,7 +44,7 @@ class Vanished(VanishedCase):
         self.assertEqual(self.at_mirror(name), "Jalan 17")
         self.type_advice()
         self.assertEqual(self.sql(name), "Jalan 17")
-        self.assertEqual(self.said("listing all rows"), 1, "the second session has listed them again")
+        self.assertEqual(times_said(self.agent, "listing all rows"), 1, "the second session has listed them again")
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import os
 
 from cluster import main, run, wait_for
 from documents_case import DocumentsCase
+from waits import wait_safe
 
 MIB = 1 << 20
 
@@ -32,7 +33,7 @@ class Room(DocumentsCase):
         wait_for("the deletion", lambda: self.records_of("paket/1/a.pdf") == 2, 60, 1)
         self.assertFalse(cluster.status()["safe"])
         os.remove(dump)
-        wait_for("the log to be safe", lambda: cluster.status()["safe"], 90, 1)
+        wait_safe(cluster.status, 90, 1)
 
     def test_a_mount_that_hides_an_excluded_file_deletes_nothing(self):
         disk = self.small_disk(1)

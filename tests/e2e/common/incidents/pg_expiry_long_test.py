@@ -54,7 +54,7 @@ class Expiry(IncidentCase):
         self.agent.kill9()
         self.agent.start()
         self.clean_up("rekanan", 280)
-        self.assertIn("120 rows", self.wait_alarm("jambi", "rows-lost"))
+        self.assertIn("120 rows", self.wait_critical("jambi", "rows-lost"))
         # The last 50 rows would be too few for an incident of their own.
         self.sql("DELETE FROM sesi")
         wait_for("the emptied table", lambda: self.alarms() == [("rows-lost", "critical")] * 2)
@@ -69,11 +69,11 @@ class Expiry(IncidentCase):
         self.assertEqual(self.alarms(), [])
         self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/1")["deleted"])
         self.sql("DELETE FROM tawaran WHERE waktu > now() - interval '700 hours'")
-        self.wait_alarm("jambi", "rows-lost")
+        self.wait_critical("jambi", "rows-lost")
         self.assertTrue(self.cluster.ctl_json("package", "show", "paket/1")["deleted"])
 
     def test_thumbnails(self):
-        self.uploads = self.path("uploads")
+        self.uploads = self.path("tebo-uploads")
         for number in range(450):
             self.upload(f"mini/{number % 3}/{number}.png", f"gambar {number}")
         self.open_office(database=False)
@@ -84,10 +84,10 @@ class Expiry(IncidentCase):
         self.assertEqual((self.alarms(), self.incidents()), ([], []))
         self.cluster.ctl("incident", "accept", "--folder", "mini/", "--undo")
         shutil.rmtree(f"{self.uploads}/mini")
-        self.wait_alarm("jambi", "files-lost")
+        self.wait_critical("jambi", "files-lost")
 
     def test_a_folder_that_is_accepted_too_high(self):
-        self.uploads = self.path("uploads")
+        self.uploads = self.path("tebo-uploads")
         for number in range(1, 151):
             self.upload(f"berkas/mini/{number}.png", f"gambar {number}")
             self.upload(f"berkas/surat/{number}.pdf", f"surat {number}")
@@ -102,7 +102,7 @@ class Expiry(IncidentCase):
         self.wait_warm(contents(self.uploads))
         self.assertEqual((self.alarms(), self.incidents()), ([], []))
         shutil.rmtree(f"{self.uploads}/berkas/surat")
-        self.wait_alarm("jambi", "files-lost")
+        self.wait_critical("jambi", "files-lost")
 
 
 if __name__ == "__main__":

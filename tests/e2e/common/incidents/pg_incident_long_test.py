@@ -8,8 +8,9 @@ import signal
 import time
 
 from cluster import main, run, wait_for
-from incident_case import FILES, TABLES, IncidentCase, contents
+from incident_case import FILES, IncidentCase, contents
 from pg_case import DATABASE
+from small_office import TABLES
 
 
 class MoreIncidents(IncidentCase):
@@ -26,7 +27,7 @@ class MoreIncidents(IncidentCase):
         self.sql(TABLES)  # an old dump, which lacks five bids
         incident = self.wait_open("database-made-anew", 5)
         self.assertEqual((incident["packages"], incident["value"]), (5, "5000000.00"))
-        self.wait_alarm("jambi", "database-made-anew")
+        self.wait_critical("jambi", "database-made-anew")
         self.restore(self.cluster, "jambi", self.there, "terbaru", "--as-of", "newest")
         self.assertEqual(self.rows(self.there, "terbaru"), good_rows, "the old dump was recorded")
         self.close(incident)

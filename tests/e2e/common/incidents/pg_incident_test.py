@@ -29,7 +29,7 @@ class Incidents(IncidentCase):
         of_files, of_rows = self.wait_open("files-lost", FILES), self.wait_open("rows-lost", 480)
         self.assertEqual((of_rows["packages"], of_rows["value"]), (30, "30000000.00"))
         self.assertEqual(of_files["packages"], 12)
-        self.assertIn("30 packages worth Rp 30,000,000.", self.wait_alarm("tebo", "rows-lost"))
+        self.assertIn("30 packages worth Rp 30,000,000.", self.wait_critical("tebo", "rows-lost"))
 
         # Recording goes on, also after a restart. The warm copies go back, and take new files only.
         self.agent.kill9()
@@ -44,7 +44,7 @@ class Incidents(IncidentCase):
         for node in self.cluster:
             node.kill9()
         self.cluster["jambi"].start()
-        self.wait_alarm("jambi", "files-lost")
+        self.wait_critical("jambi", "files-lost")
         self.assertEqual([one["open"] for one in self.incidents("jambi")], [True, True])
         stated = self.cluster.ctl_json("report", node="jambi")["statement"]
         last_good = min(one["last_good_time"] for one in self.incidents("jambi"))
@@ -78,7 +78,7 @@ class Incidents(IncidentCase):
     def test_the_watcher_waits_for_a_primary_that_restarts(self):
         self.open_office(files=False)
         self.cluster["tebo"].terminate()
-        self.wait_alarm("jambi", "no-primary")
+        self.wait_critical("jambi", "no-primary")
         self.cluster.start("tebo")
         self.assert_loss_is_noticed_without_reading("jambi")
 

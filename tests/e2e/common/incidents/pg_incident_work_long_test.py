@@ -12,6 +12,7 @@ from chaos_faults import FAKETIME
 from cluster import main, run, wait_for
 from incident_case import FILES, IncidentCase, contents
 from pg_case import DATABASE
+from waits import wait_no_difference
 
 OTHER_TABLES = """
 CREATE TABLE rekanan (id int PRIMARY KEY, diambil timestamptz DEFAULT now());
@@ -59,8 +60,7 @@ class IncidentsAndWork(IncidentCase):
 
         for path in good_files:
             self.upload(path, "")
-        wait_for("the empty files in the log", lambda: self.cluster.try_ctl(
-            "compare", "documents", "--dir", self.uploads).code == 0, 60)
+        wait_no_difference(self.cluster.try_ctl, "documents", "--dir", self.uploads)
         self.upload("baru.pdf", "baru")
         self.wait_warm({**good_files, "baru.pdf": contents(self.uploads)["baru.pdf"]})
         self.assertEqual([one["open"] for one in self.incidents()], [True])
@@ -88,7 +88,7 @@ class IncidentsAndWork(IncidentCase):
 
         self.exchange_disk(image)
         self.agent.start()
-        self.wait_alarm("jambi", "database-set-back")
+        self.wait_critical("jambi", "database-set-back")
         self.agent.terminate()
         self.exchange_disk(image)
         self.agent.start()

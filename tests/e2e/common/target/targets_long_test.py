@@ -6,8 +6,9 @@ import glob
 import os
 import subprocess
 
-from cluster import main, program, wait_for
+from cluster import main, program
 from documents_case import DocumentsCase, read, snapshot
+from waits import wait_initial_sync
 
 BID = "paket/1/penawaran.pdf"
 # Another server has another name, and does not see the office's processes. It mounts $1 at $2.
@@ -28,7 +29,7 @@ class WithCanaryTest(DocumentsCase):
             self.write(f"paket/{number}/penawaran.pdf", self.content(700))
         self.agent = self.start_agent(self.cluster, self.CANARY)
         self.wait_first_copy(self.cluster)
-        wait_for("the first moment", lambda: self.cluster.node_status("jambi")["data_until"], 60)
+        wait_initial_sync(self.cluster)
         self.cluster.wait_level()
         self.top = self.path("srv")
         self.mount = f"{self.top}/mount"

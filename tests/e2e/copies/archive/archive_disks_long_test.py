@@ -10,6 +10,7 @@ import os
 from archive_case import Archive
 from cluster import main, run, wait_for
 from documents_case import DocumentsCase, read
+from waits import wait_status
 
 
 class DisksTest(DocumentsCase):
@@ -30,11 +31,10 @@ class DisksTest(DocumentsCase):
     def unplug(self):
         run("umount", self.usb)
 
-    def wait_alarms(self, *wanted):
+    def wait_disk_alarms(self, *wanted):
         """Each is an id and the name of a disk."""
-        wait_for(f"the alarms {wanted}", lambda: sorted(wanted) == sorted(
-            (alarm["id"], alarm["text"].split()[2]) for alarm in self.cluster.status()["alarms"]
-            if "archive" in alarm["id"]))
+        wait_status(self.cluster.status, f"the alarms {wanted}", lambda status: sorted(wanted) == sorted(
+            (alarm["id"], alarm["text"].split()[2]) for alarm in status["alarms"] if "archive" in alarm["id"]))
 
     def wait_disks(self, count):
         wait_for(f"{count} disks in the evidence", lambda: count == sum(
@@ -51,20 +51,20 @@ class DisksTest(DocumentsCase):
         pack, = glob.glob(f"{self.usb}/*_packs_*")
         self.path(pack, read(pack)[:-1])
         self.archive.type("verify", cluster=self.cluster, code=1)
-        self.wait_alarms(("archive-damaged", first))
+        self.wait_disk_alarms(("archive-damaged", first))
         self.plug_in("b")
         second = self.archive.run(self.cluster)["disk"]
         self.assertNotEqual(second, first)
         self.wait_disks(2)
-        self.wait_alarms(("archive-damaged", first))
+        self.wait_disk_alarms(("archive-damaged", first))
         self.plug_in("a")
         self.assertIn("--from-step 1", self.archive.type("run", cluster=self.cluster, code=1).err)
         self.assertEqual(self.archive.run(self.cluster, "--from-step", "1")["disk"], first)
-        self.wait_alarms()
+        self.wait_disk_alarms()
 
         self.archive.configure("overdue_s = 1")
         self.archive.run(self.cluster)
-        self.wait_alarms(("archive-late", first), ("archive-late", second))
+        self.wait_disk_alarms(("archive-late", first), ("archive-late", second))
         self.unplug()
         for disk in (first, second):
             self.archive.type("run", cluster=self.cluster, code=1)

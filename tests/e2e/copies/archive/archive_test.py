@@ -13,6 +13,7 @@ from cluster import main, program, run, wait_for
 from documents_case import DocumentsCase, read, snapshot
 from interfaces import assert_keys_kept
 from printed import RUNBOOK, printed
+from waits import wait_safe, wait_status
 
 # The program is killed when the head of its first step has got its name.
 KILLED_AFTER_A_STEP = r"""
@@ -39,14 +40,11 @@ class DiskTest(DocumentsCase):
     def objects(self, kind):
         return sorted(glob.glob(f"{self.disk}/kembar_*_{kind}_*"))
 
-    def wait_alarms(self, *ids):
+    def wait_archive_alarms(self, *ids):
         """At both sites, and in the evidence."""
-        def shown():
-            status = self.cluster.status()
-            alarms = [(alarm["id"], sorted(alarm["nodes"])) for alarm in status["alarms"] if "archive" in alarm["id"]]
-            return status if alarms == [(one, ["jambi", "tebo"]) for one in ids] else None
-
-        status = wait_for(f"the alarms {ids}", shown)
+        status = wait_status(self.cluster.status, f"the alarms {ids}", lambda seen: [
+            (alarm["id"], sorted(alarm["nodes"])) for alarm in seen["alarms"] if "archive" in alarm["id"]
+        ] == [(one, ["jambi", "tebo"]) for one in ids])
         evidence = [one["ok"] for one in status["evidence"] if one["name"].startswith("archive/")]
         if ids:
             self.assertEqual((evidence, status["safe"]), ([False], False))
@@ -87,19 +85,19 @@ class DiskTest(DocumentsCase):
         self.assertEqual(self.cluster.append("a", "isi").code, 0)
         os.rmdir(self.disk)
         self.archive.type("run", cluster=self.cluster, code=1)
-        self.wait_alarms("archive-fails")
+        self.wait_archive_alarms("archive-fails")
         os.mkdir(self.disk)
         self.archive.run(self.cluster)
-        self.assertEqual(self.wait_alarms(), [True])
-        wait_for("the log to be safe", lambda: self.cluster.status()["safe"], 60)
+        self.assertEqual(self.wait_archive_alarms(), [True])
+        wait_safe(self.cluster.status, 60)
         self.archive.configure("overdue_s = 1")
         self.archive.run(self.cluster)
         self.cluster["jambi"].kill9()
         self.cluster.start("jambi")
-        self.wait_alarms("archive-late")
+        self.wait_archive_alarms("archive-late")
         self.assertNotEqual(self.cluster.try_ctl("check").code, 0)
         self.cluster.ctl("--yes", *shlex.split(printed(RUNBOOK, "sudo kembarctl archive give-up"))[2:])
-        self.assertEqual(self.wait_alarms(), [])
+        self.assertEqual(self.wait_archive_alarms(), [])
 
     def test_a_killed_run_continues_and_damage_is_written_again(self):
         agent = self.start_agent(self.cluster)
@@ -123,11 +121,11 @@ class DiskTest(DocumentsCase):
         copy = self.path("copy")
         self.assertFalse(self.archive.type("restore", "--to", self.path("part"), code=1).json()["complete"])
         self.assertIn("--from-step 3", self.archive.type("verify", cluster=self.cluster, code=1).err)
-        self.wait_alarms("archive-damaged")
+        self.wait_archive_alarms("archive-damaged")
         advised = shlex.split(printed(RUNBOOK, "sudo kembarctl archive run"))[2:]
         self.assertIn("--from-step 3", self.cluster.try_ctl(*advised, "--config", self.archive.config).err)
         self.archive.run(self.cluster, "--from-step", "3")
-        self.wait_alarms()
+        self.wait_archive_alarms()
         self.archive.type("restore", "--to", copy)
         self.cluster.stop()
         node = self.cluster["jambi"]
@@ -156,9 +154,9 @@ class DiskTest(DocumentsCase):
         before = self.objects("heads")
         self.assertIn("--new-history", self.archive.type("run", cluster=self.cluster, code=1).err)
         self.assertEqual(self.objects("heads"), before)
-        self.wait_alarms("archive-damaged")
+        self.wait_archive_alarms("archive-damaged")
         new = self.archive.run(self.cluster, "--new-history", "--reason", "banjir di Tebo")
-        self.wait_alarms()
+        self.wait_archive_alarms()
         self.archive.type("verify")
         refused = self.archive.type("restore", "--to", self.path("copy"), code=1).json()
         self.assertFalse(os.path.exists(self.path("copy")))

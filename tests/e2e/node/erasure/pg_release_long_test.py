@@ -6,10 +6,12 @@ package comes back without the file."""
 import os
 
 from cluster import Agent, main, wait_for
+from content_releases import SHORT_WAIT
 from documents_case import DocumentsAgent
 from interfaces import assert_keys_kept
-from pg_case import DATABASE, OFTEN, LogTail, PgTest
-from release_case import SHORT_WAIT, ReleaseCase
+from local_office import OFTEN_KEYS, attach
+from pg_case import DATABASE, PgTest
+from release_case import ReleaseCase
 
 SCHEMA = """
 CREATE TABLE paket (id int PRIMARY KEY, nama text);
@@ -38,32 +40,31 @@ class PgReleaseTest(PgTest, ReleaseCase):
         self.cluster = self.start_cluster("tebo", "jambi", node=SHORT_WAIT)
         self.agent = agent = DocumentsAgent("epns", self.path("agent"))
         self.agents.append(agent)
-        often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
         agent.write_config(self.cluster, self.uploads, "canary_every_s = 0\n", MAPPING,
-                           f'[postgres]\nname = "epns"\ndsn = "{self.dsn}"\nmapping = "mapping.toml"\n{often}')
-        agent.server, agent.database, agent.cluster = self.server, DATABASE, self.cluster
-        agent.tail = LogTail(self.cluster)
+                           f'[postgres]\nname = "epns"\ndsn = "{self.dsn}"\nmapping = "mapping.toml"\n{OFTEN_KEYS}')
+        attach(agent, self.cluster, self.server)
         self.wait_captured(agent.start())
         self.identical(self.cluster)
 
     def test_an_upload_is_erased_when_its_row_is_gone(self):
         then = self.cluster.wait_level()["last_index"]
         self.remove(CARD)
-        self.assert_one_line_error(self.try_release("order", "--path", CARD, "--reason", "by law"), "dokumen", CARD)
+        self.assert_one_line_error(self.releases.try_run("order", "--path", CARD, "--reason", "by law"),
+                                   "dokumen", CARD)
         self.server.sql(DATABASE, "DELETE FROM dokumen WHERE id = 2")
         self.wait_captured(self.agent)
-        ordered = self.order(CARD)
+        ordered = self.releases.order(CARD)
         order = ordered["id"]
         self.assertEqual([(one["package"], one["title"]) for one in ordered["packages"]],
                          [("paket/1", "Jalan Tebo Ulu")])
-        self.sign_at_both(order)
-        self.wait_done(order)
-        self.wait_erased(self.card)
-        self.wait_recorded(order)
+        self.releases.sign_at_both(order)
+        self.releases.wait_released(order)
+        self.releases.wait_erased(self.card)
+        self.releases.wait_end_recorded(order)
 
-        proof = self.prove("paket/1")
-        self.assertIn(f"RELEASED by the order {order}", self.try_verify(proof).out)
-        released = [{"released": one["released"]} for file in self.verified(proof)["documents"]
+        proof = self.proofs.prove("paket/1")
+        self.assertIn(f"RELEASED by the order {order}", self.proofs.try_verify(proof).out)
+        released = [{"released": one["released"]} for file in self.proofs.verified(proof)["documents"]
                     for one in file["versions"]]
         assert_keys_kept("released in a proof", "verify-proof", {"documents": [{"versions": released}]})
         self.assertIn(f"was erased by the order {order}",

@@ -7,9 +7,10 @@ import os
 
 from chaos_faults import FAKETIME
 from cluster import main, payload_of, wait_for
+from content_releases import SHORT_WAIT, stores
 from documents_case import read
 from hub_case import set_blobs, wait_all_sent
-from release_case import SHORT_WAIT, ReleaseCase
+from release_case import ReleaseCase
 from s3_servers import start_s3
 
 LONG_WAIT = "release_wait_s = 3600"
@@ -26,11 +27,11 @@ class GuardsCase(ReleaseCase):
         self.remove()
 
     def at(self, site, order):
-        return self.listed(order, "--at", site)["sites"][0]
+        return self.releases.listed(order, "--at", site)["sites"][0]
 
     def agree(self):
-        order = self.order()["id"]
-        self.sign_at_both(order)
+        order = self.releases.order()["id"]
+        self.releases.sign_at_both(order)
         for site in ("tebo", "jambi"):
             wait_for("the wait", lambda site=site: self.at(site, order)["state"] == "waiting")
         return order
@@ -49,7 +50,7 @@ class GuardsCase(ReleaseCase):
 
     def wait_why(self, site, order, words):
         wait_for(f"{site} to say {words}", lambda: words in (self.at(site, order)["why"] or ""))
-        self.assertTrue(self.stores(self.cluster[site], self.dump))
+        self.assertTrue(stores(self.cluster[site], self.dump))
 
     def forge(self, item, payload):
         self.cluster.ctl("append", "--package", "-", "--item", item, "--file", self.path("forged", payload))
@@ -65,20 +66,20 @@ class Guards(GuardsCase):
         self.cluster.wait_level()
         wait_for("the wait", lambda: self.at("jambi", order)["state"] == "waiting")
         self.assertIn(self.at("jambi", order)["wait_left_s"], range(100, 199))
-        self.assertTrue(self.stores(jambi, self.dump))
+        self.assertTrue(stores(jambi, self.dump))
         self.end_wait()
-        self.wait_erased(self.dump)
+        self.releases.wait_erased(self.dump)
 
     def test_a_forged_signature_deletes_nothing(self):
         self.start(SHORT_WAIT)
-        order = self.order()["id"]
-        self.release("sign", order, "--at", "tebo")
+        order = self.releases.order()["id"]
+        self.releases.run("sign", order, "--at", "tebo")
         seal = payload_of(next(one for one in self.cluster.records() if one["item"].startswith("release-signed/")))
         self.forge(f"release-signed/{order}/jambi", seal.replace(b"tebo", b"jambi").decode())
         self.cluster.wait_level()
         for site in ("tebo", "jambi"):
             self.wait_why(site, order, "lacks the signature of jambi")
-        self.assertEqual(self.listed(order)["signed_by"], ["tebo"])
+        self.assertEqual(self.releases.listed(order)["signed_by"], ["tebo"])
 
     def test_a_cancel_that_the_primary_never_records_stops_both_sites(self):
         self.start()
@@ -90,7 +91,7 @@ class Guards(GuardsCase):
         self.cluster.start()
         for site in ("tebo", "jambi"):
             wait_for("the cancel", lambda site=site: self.at(site, order)["state"] == "cancelled")
-            self.assertTrue(self.stores(self.cluster[site], self.dump))
+            self.assertTrue(stores(self.cluster[site], self.dump))
         self.assertNotIn("release-cancelled", str([one["item"] for one in self.cluster.records()]))
 
     def test_a_new_upload_during_the_wait_keeps_its_part_of_the_content(self):
@@ -100,8 +101,8 @@ class Guards(GuardsCase):
         self.write("paket/2/lagi.sql", again)
         self.identical(self.cluster)
         self.end_wait()
-        self.wait_done(order)
-        self.wait_erased(self.dump[1 << 20:])
+        self.releases.wait_released(order)
+        self.releases.wait_erased(self.dump[1 << 20:])
         self.cluster.ctl("verify")
         for site in ("tebo", "jambi"):
             target, _ = self.restore_documents(self.cluster, "--at", site, name=site)
@@ -117,17 +118,17 @@ class Guards(GuardsCase):
         self.end_wait()
         self.wait_why("jambi", order, "not in sync")
         self.cluster.failover("jambi", "tebo")
-        self.wait_erased(self.dump, self.cluster["jambi"])
-        self.wait_recorded(order)
+        self.releases.wait_erased(self.dump, self.cluster["jambi"])
+        self.releases.wait_end_recorded(order)
         self.cluster.start("tebo")
-        self.wait_erased(self.dump)
+        self.releases.wait_erased(self.dump)
         self.cluster.wait_level()
         self.cluster.ctl("verify")
 
     def test_a_new_index_of_chunks_does_not_bring_the_content_back(self):
         self.start(SHORT_WAIT)
-        order, jambi = self.carry_out(), self.cluster["jambi"]
-        self.wait_erased(self.dump)
+        order, jambi = self.releases.carry_out(), self.cluster["jambi"]
+        self.releases.wait_erased(self.dump)
         jambi.kill9()
         for entry in os.scandir(os.path.join(jambi.data, "blobs")):
             if entry.is_file():
@@ -150,8 +151,8 @@ class Guards(GuardsCase):
         self.cluster.wait_level()
         self.end_wait()
         self.wait_why("jambi", order, "lacks the signature of jambi")
-        self.release("sign", order, "--at", "jambi")
-        self.wait_erased(self.dump)
+        self.releases.run("sign", order, "--at", "jambi")
+        self.releases.wait_erased(self.dump)
 
     def test_each_site_judges_the_age_of_a_folder_by_its_own_clock(self):
         self.start(SHORT_WAIT)
@@ -165,14 +166,14 @@ class Guards(GuardsCase):
             self.cluster.wait_level()
 
         move_clock("tebo")
-        order = self.order("paket/1", "--older-than", "90d")["id"]
-        refused = self.try_release("sign", order, "--at", "jambi")
+        order = self.releases.order("paket/1", "--older-than", "90d")["id"]
+        refused = self.releases.try_run("sign", order, "--at", "jambi")
         self.assertNotEqual(refused.code, 0)
         self.assertIn("less than 90 days ago", refused.err)
         move_clock("jambi")
-        self.sign_at_both(order)
-        self.wait_erased(self.dump)
-        self.wait_erased(self.bid)
+        self.releases.sign_at_both(order)
+        self.releases.wait_erased(self.dump)
+        self.releases.wait_erased(self.bid)
 
 
 class Hub(GuardsCase):
@@ -187,9 +188,9 @@ class Hub(GuardsCase):
         wait_all_sent(cluster["jambi"])
         self.assertGreater(sum(server.objects("released").values()), len(self.dump))
         self.remove()
-        self.carry_out()
+        self.releases.carry_out()
         wait_for("the bucket", lambda: sum(server.objects("released").values()) < 100_000, 30)
-        self.wait_erased(self.dump)
+        self.releases.wait_erased(self.dump)
         target, _ = self.restore_documents(cluster, "--at", "jambi")
         self.assertEqual(read(os.path.join(target, "paket/1/penawaran.pdf")), self.bid)
 

@@ -9,9 +9,11 @@ from unittest import mock
 
 from archive_case import Archive, start_from_copy
 from cluster import SOURCE, main, program, run, wait_for
+from content_releases import DUMP, SHORT_WAIT, stores
 from documents_case import read
 from reader_case import read_export
-from release_case import DUMP, SHORT_WAIT, ReleaseCase
+from release_case import ReleaseCase
+from waits import wait_safe
 
 sys.path.insert(0, os.path.join(SOURCE, "tests", "formats"))
 from releases import programs_of, using  # noqa: E402
@@ -42,30 +44,30 @@ class Guards(ReleaseCase):
                             (("sign", "0" * 16), "--at"),
                             (("cancel", "0" * 16), "0" * 16)):
             with self.subTest(words):
-                self.assert_one_line_error(self.try_release(*words), said)
+                self.assert_one_line_error(self.releases.try_run(*words), said)
         unconfirmed = self.cluster.try_ctl("release", "order", "--path", DUMP, "--reason", "x")
-        self.assertEqual((unconfirmed.code, self.release("list")), (1, []))
+        self.assertEqual((unconfirmed.code, self.releases.run("list")), (1, []))
         self.assertIn("Erasure cannot reach", unconfirmed.err)
 
     def test_several_young_files_are_refused(self):
         self.start()
         self.remove("paket/1/penawaran.pdf")
-        self.assert_one_line_error(self.try_release("order", "--path", "paket/1", "--reason", "x"), "90")
+        self.assert_one_line_error(self.releases.try_run("order", "--path", "paket/1", "--reason", "x"), "90")
 
     def test_the_usual_wait_is_announced_and_one_person_cancels(self):
         self.start(wait="")
-        order = self.order()["id"]
+        order = self.releases.order()["id"]
         wait_for("the alarm", lambda: "release-pending" in str(self.cluster.status()["alarms"]))
         self.assertIn(DUMP, self.cluster.ctl("release", "list").out)
-        self.sign_at_both(order)
-        wait_for("the wait", lambda: self.listed(order)["state"] == "waiting")
-        self.assertTrue(all(site["wait_left_s"] > 13 * 86_400 for site in self.listed(order)["sites"]))
-        wait_for("the log to be safe", lambda: self.cluster.status()["safe"])
+        self.releases.sign_at_both(order)
+        wait_for("the wait", lambda: self.releases.listed(order)["state"] == "waiting")
+        self.assertTrue(all(site["wait_left_s"] > 13 * 86_400 for site in self.releases.listed(order)["sites"]))
+        wait_safe(self.cluster.status)
         self.assertIn("release-pending", str(self.cluster.status()["notes"]))
-        self.assertNotIn("RELEASED", self.try_verify(self.prove("paket/1")).out)
-        self.assertCountEqual(self.release("cancel", order)["sites"], ["tebo", "jambi"])
-        self.assertEqual({site["state"] for site in self.listed(order)["sites"]}, {"cancelled"})
-        self.assertNotEqual(self.try_release("sign", order, "--at", "jambi").code, 0)
+        self.assertNotIn("RELEASED", self.proofs.try_verify(self.proofs.prove("paket/1")).out)
+        self.assertCountEqual(self.releases.run("cancel", order)["sites"], ["tebo", "jambi"])
+        self.assertEqual({site["state"] for site in self.releases.listed(order)["sites"]}, {"cancelled"})
+        self.assertNotEqual(self.releases.try_run("sign", order, "--at", "jambi").code, 0)
         wait_for("the note to end", lambda: "release-pending" not in str(self.cluster.status()))
         self.assert_kept()
 
@@ -76,11 +78,11 @@ class Guards(ReleaseCase):
         cluster.create_log("tebo")
         self.fill(cluster)
         self.remove()
-        order = self.order()["id"]
-        self.sign_at_both(order)
-        self.wait_done(order, "--at", "tebo")
-        self.assertEqual(self.listed(order)["state"], "waiting")
-        cancelled = self.try_release("cancel", order)
+        order = self.releases.order()["id"]
+        self.releases.sign_at_both(order)
+        self.releases.wait_released(order, "--at", "tebo")
+        self.assertEqual(self.releases.listed(order)["state"], "waiting")
+        cancelled = self.releases.try_run("cancel", order)
         self.assertEqual((cancelled.code, cancelled.json()["sites"]), (1, ["jambi"]))
         self.assert_kept()
         self.assertEqual(cluster.ctl_json("export", "--to", self.path("copy"))["released"], 0)
@@ -88,9 +90,9 @@ class Guards(ReleaseCase):
 
     def test_the_plan_of_a_takeover_names_released_files(self):
         self.start()
-        order = self.order()["id"]
-        self.sign_at_both(order)
-        self.wait_done(order)
+        order = self.releases.order()["id"]
+        self.releases.sign_at_both(order)
+        self.releases.wait_released(order)
         words = ["takeover", "--dry-run", "--to", "jambi", "--dir", self.path("here"), "--config-dir", self.path("etc")]
         for moment, released in ((self.then, [{"package": "paket/1", "path": DUMP, "order": order}]), ("newest", [])):
             planned = self.cluster.try_ctl("--output", "json", *words, "--as-of", moment).json()
@@ -103,10 +105,10 @@ class Guards(ReleaseCase):
         self.write("paket/2/salinan.sql", self.dump)
         self.identical(self.cluster)
         self.remove()
-        ordered = self.order()
+        ordered = self.releases.order()
         self.assertEqual((ordered["other_paths"], ordered["bytes"]), (["paket/2/salinan.sql"], 0))
-        self.sign_at_both(ordered["id"])
-        self.wait_done(ordered["id"])
+        self.releases.sign_at_both(ordered["id"])
+        self.releases.wait_released(ordered["id"])
         self.cluster.ctl("verify")
         target, _ = self.restore_documents(self.cluster, "--at", "jambi")
         self.assertEqual(read(os.path.join(target, "paket/2/salinan.sql")), self.dump)
@@ -114,20 +116,20 @@ class Guards(ReleaseCase):
     def test_each_institution_signs_at_its_own_node(self):
         self.fill(self.start_institutions(HUB, node=SHORT_WAIT))
         self.remove()
-        order = self.order()["id"]
-        self.release("sign", order, "--at", "tebo")
+        order = self.releases.order()["id"]
+        self.releases.run("sign", order, "--at", "tebo")
         # She may administer at Jambi, but does not belong to its institution.
-        self.assertNotEqual(self.try_release("sign", order, "--at", "jambi").code, 0)
+        self.assertNotEqual(self.releases.try_run("sign", order, "--at", "jambi").code, 0)
         with mock.patch.dict(os.environ, KEMBAR_TLS_CERT=self.path("tebo/agent-uji.pem")):
-            self.assertNotEqual(self.try_release("cancel", order).code, 0)
-        self.assertEqual([self.listed(order)[key] for key in ("state", "signed_by")], ["ordered", ["tebo"]])
+            self.assertNotEqual(self.releases.try_run("cancel", order).code, 0)
+        self.assertEqual([self.releases.listed(order)[key] for key in ("state", "signed_by")], ["ordered", ["tebo"]])
         self.assert_kept()
         with mock.patch.dict(os.environ, KEMBAR_TLS_CERT=self.path("jambi/person-siti.pem")):
-            self.release("sign", order, "--at", "jambi")
-        self.wait_done(order)
-        self.wait_erased(self.dump)
-        self.wait_recorded(order)
-        told = self.verified(self.prove("paket/1"))["documents"][0]["versions"][0]["released"]
+            self.releases.run("sign", order, "--at", "jambi")
+        self.releases.wait_released(order)
+        self.releases.wait_erased(self.dump)
+        self.releases.wait_end_recorded(order)
+        told = self.proofs.verified(self.proofs.prove("paket/1"))["documents"][0]["versions"][0]["released"]
         self.assertEqual((told["order"], told["proven"], told["done"]), (order, True, True))
         self.assertEqual([re.search(r"\w+\.go\.id", one["person"])[0] for one in told["signed_by"]],
                          ["jambi.go.id", "tebo.go.id"])
@@ -141,9 +143,9 @@ class Guards(ReleaseCase):
         cluster.create_log("tebo")
         self.fill(cluster)
         self.remove()
-        self.assert_one_line_error(self.try_release("order", "--path", DUMP, "--reason", "x"), "jambi")
-        self.assert_one_line_error(self.try_release("sign", "0" * 16, "--at", "jambi"), "earlier version")
-        self.assertEqual(self.release("list"), [])
+        self.assert_one_line_error(self.releases.try_run("order", "--path", DUMP, "--reason", "x"), "jambi")
+        self.assert_one_line_error(self.releases.try_run("sign", "0" * 16, "--at", "jambi"), "earlier version")
+        self.assertEqual(self.releases.run("list"), [])
         archive = Archive(self.path("etc"), f'directory = "{self.folder}/etc"\n').make_key()
         archive.run(cluster, "--at", "jambi")
         self.write("paket/2/salinan.sql", self.dump)
@@ -156,10 +158,10 @@ class Guards(ReleaseCase):
         cluster.start("jambi")
         wait_for("the feature", lambda: all(one["on"] for one in cluster.status()["features"]))
         archive.run(cluster)
-        order = self.order()["id"]
-        self.sign_at_both(order)
+        order = self.releases.order()["id"]
+        self.releases.sign_at_both(order)
         archive.run(cluster)
-        self.wait_done(order)
+        self.releases.wait_released(order)
 
 
 class Copies(ReleaseCase):
@@ -178,14 +180,14 @@ class Copies(ReleaseCase):
     def test_the_old_archive_holds_the_order_first_and_a_new_one_lacks_the_content(self):
         old = self.new_archive("old")
         old.run(self.cluster)
-        order = self.order()["id"]
-        self.sign_at_both(order)
+        order = self.releases.order()["id"]
+        self.releases.sign_at_both(order)
         wait_for("the sites to wait for the archive", lambda: all(
-            "archive" in (site["why"] or "") for site in self.listed(order)["sites"]))
-        self.assertTrue(all(self.stores(node, self.dump) for node in self.cluster))
+            "archive" in (site["why"] or "") for site in self.releases.listed(order)["sites"]))
+        self.assertTrue(all(stores(node, self.dump) for node in self.cluster))
         old.run(self.cluster)
-        self.wait_done(order)
-        self.wait_recorded(order)
+        self.releases.wait_released(order)
+        self.releases.wait_end_recorded(order)
         new = self.new_archive("new")
         for archive in (old, new):
             self.assertEqual(archive.run(self.cluster)["missing_chunks"], 0)
@@ -204,12 +206,12 @@ class Copies(ReleaseCase):
         self.assertLess(new.run(self.cluster)["bytes"], 100_000)
 
     def test_a_node_and_another_log_are_filled_from_an_export(self):
-        order = self.carry_out()
+        order = self.releases.carry_out()
         self.cluster.ctl("export", "--to", self.path("copy"))
         self.agent.stop()
         self.cluster.stop()
         self.cluster = start_from_copy(self, self.path("copy"))
-        self.wait_done(order)
+        self.releases.wait_released(order)
         self.assert_released_in_the_past(order)
         self.cluster.ctl("export", "--to", self.path("again"))
         self.assertEqual(read_export(self.path("again")).code, 0)
@@ -222,12 +224,12 @@ class Copies(ReleaseCase):
         self.wait_nothing_missing(other)
 
     def test_a_mirror_with_a_new_disk_does_not_wait_for_the_content(self):
-        order = self.carry_out()
+        order = self.releases.carry_out()
         self.cluster["jambi"].kill9()
         self.cluster["jambi"].wipe()
         self.cluster.start("jambi")
         self.cluster.wait_level()
-        self.wait_done(order)
+        self.releases.wait_released(order)
         self.wait_nothing_missing(self.cluster)
         self.assert_released_in_the_past(order, "--at", "jambi")
         self.cluster.ctl("export", "--to", self.path("copy"), "--at", "jambi")
@@ -237,8 +239,8 @@ class Copies(ReleaseCase):
         self.assertTrue(archive.type("verify").json()["logs"][0]["complete"])
 
     def test_the_proof_stays_the_same_when_both_sites_get_new_disks(self):
-        self.carry_out()
-        before = self.verified(self.prove("paket/1"))["documents"]
+        self.releases.carry_out()
+        before = self.proofs.verified(self.proofs.prove("paket/1"))["documents"]
         keys = set(self.cluster.ctl("checkpoint", "--keys").out.split())
         self.agent.stop()
         for site in ("jambi", "tebo"):
@@ -254,18 +256,20 @@ class Copies(ReleaseCase):
         self.assertIn("keys of tebo are listed on the word of jambi",
                       self.cluster.ctl("checkpoint", "--keys", "--at", "tebo").err)
         for site in ("jambi", "tebo"):
-            self.assertEqual(self.verified(self.prove("paket/1", "--at", site, name=site))["documents"], before)
+            self.assertEqual(self.proofs.verified(self.proofs.prove("paket/1", "--at", site, name=site))["documents"],
+                             before)
 
     def test_an_order_says_that_the_newest_version_stays(self):
         self.write(DUMP, b"living")
         self.identical(self.cluster)
-        ordered = self.order()
-        for told in (ordered, self.release("sign", ordered["id"], "--at", "jambi"), self.listed(ordered["id"])):
+        ordered = self.releases.order()
+        for told in (ordered, self.releases.run("sign", ordered["id"], "--at", "jambi"),
+                     self.releases.listed(ordered["id"])):
             self.assertEqual([(one["path"], one["versions"]) for one in told["staying"]], [(DUMP, 1)])
         self.assertIn(f"NOT released: 1 version of {DUMP}: the newest", self.cluster.ctl("release", "list").out)
 
     def test_the_package_comes_back_without_the_content(self):
-        order = self.carry_out()
+        order = self.releases.carry_out()
         os.mkdir(self.path("spse"))
         done = self.cluster.try_ctl("--output", "json", "--yes", "restore", "package", "paket/1", "--as-of", self.then,
                                     "--dir", self.path("spse"))
@@ -279,7 +283,7 @@ class Copies(ReleaseCase):
         second = self.cluster.wait_level()["last_index"]
         self.write(DUMP, b"living")
         self.identical(self.cluster)
-        order = self.carry_out()
+        order = self.releases.carry_out()
         self.then = second
         self.assert_released_in_the_past(order)
         self.assertEqual(read(os.path.join(self.restore_documents(self.cluster, name="now")[0], DUMP)), b"living")
@@ -291,8 +295,8 @@ class Copies(ReleaseCase):
         with using(old):
             self.cluster.ctl("export", "--to", self.path("before"))
         self.assertIn("Everything was read again", self.cluster.ctl("export", "--to", self.path("before")).out)
-        self.carry_out()
-        proof = self.prove("paket/1")
+        self.releases.carry_out()
+        proof = self.proofs.prove("paket/1")
         self.cluster.ctl("export", "--to", copy)
         empty = self.make_cluster("tebo", "jambi")["tebo"]
         with using(old):

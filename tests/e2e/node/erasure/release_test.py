@@ -6,9 +6,10 @@ release_long_test.py has the refusals, the certificates and the other copies."""
 import os
 
 from cluster import main
+from content_releases import DUMP, SHORT_WAIT, stores
 from documents_case import read
 from reader_case import read_export
-from release_case import DUMP, SHORT_WAIT, ReleaseCase
+from release_case import ReleaseCase
 
 
 class ReleaseTest(ReleaseCase):
@@ -16,24 +17,24 @@ class ReleaseTest(ReleaseCase):
         cluster = self.start_cluster("tebo", "jambi", node=SHORT_WAIT)
         self.fill(cluster)
         cluster.ctl("export", "--to", self.path("old"))
-        old_proof = self.prove("paket/1", name="old.proof")
-        self.assertNotEqual(self.try_release("order", "--path", DUMP, "--reason", "it is still there").code, 0)
+        old_proof = self.proofs.prove("paket/1", name="old.proof")
+        self.assertNotEqual(self.releases.try_run("order", "--path", DUMP, "--reason", "it is still there").code, 0)
         self.remove()
         records = cluster.records()
 
-        ordered = self.order()
+        ordered = self.releases.order()
         order = ordered["id"]
         self.assertEqual((ordered["paths"], ordered["bytes"]), ([DUMP], len(self.dump)))
         self.assertEqual([one["package"] for one in ordered["packages"]], ["paket/1"])
         shown = cluster.ctl("--yes", "release", "sign", order, "--at", "jambi").err
         for words in (DUMP, "paket/1, last changed", "left there by mistake", "Erasure cannot reach"):
             self.assertIn(words, shown)
-        self.assertEqual([self.listed(order)[key] for key in ("state", "signed_by")], ["ordered", ["jambi"]])
-        self.assertTrue(all(self.stores(node, self.dump) for node in cluster))
-        self.release("sign", order, "--at", "tebo")
-        self.wait_done(order)
-        self.wait_erased(self.dump)
-        self.wait_recorded(order)
+        self.assertEqual([self.releases.listed(order)[key] for key in ("state", "signed_by")], ["ordered", ["jambi"]])
+        self.assertTrue(all(stores(node, self.dump) for node in cluster))
+        self.releases.run("sign", order, "--at", "tebo")
+        self.releases.wait_released(order)
+        self.releases.wait_erased(self.dump)
+        self.releases.wait_end_recorded(order)
         self.assertEqual(cluster.records()[:len(records)], records)
 
         self.check_the_sites(order)
@@ -43,7 +44,7 @@ class ReleaseTest(ReleaseCase):
     def check_the_sites(self, order):
         for site in ("tebo", "jambi"):
             self.assert_released_in_the_past(order, "--at", site, name=site)
-        by_path = self.try_restore("--path", DUMP)
+        by_path = self.releases.try_restore("--path", DUMP)
         self.assertEqual((by_path.code, by_path.json()["files"], len(by_path.json()["released"])), (1, 0, 1))
         self.assertEqual(self.restore_documents(self.cluster, name="now")[1]["released"], [])
         self.cluster.ctl("verify")
@@ -52,9 +53,9 @@ class ReleaseTest(ReleaseCase):
         self.assertEqual(self.cluster.ctl_json("package", "show", "paket/1")["flaws"], [])
 
     def check_the_proofs(self, order, old_proof):
-        proof = self.prove("paket/1")
-        self.assertIn(f"RELEASED by the order {order}", self.try_verify(proof).out)
-        self.assertTrue(self.has(proof, self.dump) and self.has(old_proof, self.dump))
+        proof = self.proofs.prove("paket/1")
+        self.assertIn(f"RELEASED by the order {order}", self.proofs.try_verify(proof).out)
+        self.assertTrue(self.proofs.has(proof, self.dump) and self.proofs.has(old_proof, self.dump))
 
     def check_the_exports(self, order):
         self.assert_one_line_error(self.cluster.try_ctl("export", "--to", self.path("old")), "released", "empty")

@@ -54,7 +54,7 @@ class CommitteeInBrowser(AttachmentsCase):
         for node in self.cluster:
             add_page(node)
         self.wait_captured(self.agent)
-        self.wait_states(["incomplete", "complete", "complete", "complete"])
+        self.wait_packages(["incomplete", "complete", "complete", "complete"])
         wait_for("a moment", lambda: self.cluster.status()["safe_until"], 60)
         self.cluster.ctl("page", "set", "--office", "LPSE Kabupaten Tebo", "--call", "Ruang server, 0744 555 0142",
                          "--schedule", "public.jadwal:dtj_tglawal:dtj_tglakhir:thp_id")

@@ -8,14 +8,16 @@ import sys
 
 from cluster import SOURCE, main, wait_for
 from documents_case import read
-from pg_case import DATABASE
-from shortfall_case import RULES, ShortfallCase
+from local_office import Office
+from office_applications import BID_RULES, Bids
+from pg_case import DATABASE, PgTest
+from waits import wait_mirrored, wait_no_difference
 
 sys.path.append(os.path.join(SOURCE, "tests", "formats"))
 from releases import COMMITS, programs_of, using  # noqa: E402
 
 
-class History(ShortfallCase):
+class History(PgTest):
     def history(self, package, rewrite=False):
         return [one["item"] for one in self.cluster.ctl_json("package", "history", package)
                 if one["rewrite"] == rewrite]
@@ -24,9 +26,11 @@ class History(ShortfallCase):
         return self.cluster.ctl_json("report", package)["statement"]
 
     def test_a_replaced_bid_a_migration_and_a_new_mapping(self):
-        tebo, cluster = self.tebo, self.cluster
-        self.start_agents()
-        self.wait_safe()
+        office = Office(self, Bids())
+        tebo = office.tebo
+        cluster = self.cluster = office.cluster
+        office.start_split_agents()
+        wait_mirrored(cluster)
         before = self.stated("paket/2")["last_change"]
         tebo.upload("2.doc", b"a cheaper bid")
         wait_for("both versions", lambda: self.history("paket/2").count("document/2.doc") == 2)
@@ -35,7 +39,7 @@ class History(ShortfallCase):
         self.assertEqual([(one["sha256"], one["fate"]) for one in stated["earlier_versions"]], [(digest, "replaced")])
         self.assertIn(digest, cluster["tebo"].get("/package?package=paket/2")[1])
         said = cluster.ctl("restore", "package", "paket/2", "--dsn", tebo.server.dsn(DATABASE), "--dir", tebo.dir).out
-        self.type_all(line for line in said.splitlines() if line.startswith("  kembarctl restore documents"))
+        office.type_all(line for line in said.splitlines() if line.startswith("  kembarctl restore documents"))
         self.assertEqual(read(f"{tebo.dir}/2.doc"), b"bid 2")
         cluster.ctl("page", "set", "--file-names", "hidden")
         self.assertNotIn("2.doc", cluster["tebo"].get("/package?package=paket/2")[1])
@@ -49,17 +53,17 @@ class History(ShortfallCase):
             ALTER TABLE penawaran ADD tahun int DEFAULT 2027; ALTER TABLE penawaran RENAME isi TO teks;
             UPDATE penawaran SET teks = 'lain' WHERE id = 1""")
         tebo.agent.start()
-        self.wait_equal("postgres")
+        wait_no_difference(cluster.try_ctl, *tebo.rows_to_compare())
         self.assertIn("row/public.penawaran/4", self.history("paket/4", rewrite=True))
         self.assertEqual(self.stated("paket/4")["last_change"], untouched)
         self.assertGreater(self.stated("paket/1")["last_change"], changed)
 
         tebo.agent.stop()
         tebo.server.sql(DATABASE, "ALTER TABLE penawaran RENAME TO tawaran")
-        self.path("mapping.toml", RULES.replace('prefix = "paket/"', 'prefix = "lelang/"')
+        self.path("mapping.toml", BID_RULES.replace('prefix = "paket/"', 'prefix = "lelang/"')
                   .replace("public.penawaran", "public.tawaran"))
         tebo.agent.start()
-        self.wait_equal("postgres")
+        wait_no_difference(cluster.try_ctl, *tebo.rows_to_compare())
         shown = cluster.ctl_json("package", "show", "paket/4")
         self.assertEqual((shown["state"], shown["deleted"]), ("regrouped", None))
         self.assertEqual(self.stated("lelang/4")["last_change"], untouched)

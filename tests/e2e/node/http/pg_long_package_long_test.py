@@ -32,7 +32,7 @@ class LongPackage(AttachmentsCase):
         self.upload_named(["Dokumen Pemilihan.pdf"] + [f"Penawaran CV Maju {n:02}.rhs" for n in range(85)])
         self.use_mapping(self.shipped + FILES.replace("base =", 'name = "blb_path->name"\nbase ='))
         self.wait_captured(self.agent)
-        self.wait_states(["complete"] * 3)
+        self.wait_packages(["complete"] * 3)
         self.assertIn("Dokumen Pemilihan.pdf", self.text(1))
         self.assertEqual(len({item["name"] for item in self.show(1)["items"] if "name" in item}), 86)
         tebo = self.cluster["tebo"]

@@ -23,12 +23,12 @@ class Rot(RotCase):
             self.append(100)
             self.wait_scrubbed(node)
         for node in self.cluster:
-            self.wait_whole(node)
-            self.assertEqual(self.wait_alarm(node, "disk-repaired")["severity"], "warning")
+            self.wait_intact(node)
+            self.assertEqual(self.wait_own_alarm(node, "disk-repaired")["severity"], "warning")
         self.restart_all()
         for node in self.cluster:
             self.assertEqual(self.read_all(node), "right")
-            self.wait_alarm(node, "disk-repaired")
+            self.wait_own_alarm(node, "disk-repaired")
         self.cluster.ctl("--yes", "acknowledge", "jambi")
         wait_for("the warning to end", lambda: "disk-repaired" not in self.alarms(self.jambi))
         self.assertIn("disk-repaired", self.alarms(self.tebo))
@@ -83,7 +83,7 @@ class Rot(RotCase):
         self.cluster.wait_level()
         wait_for("the new mirror to know what it lacks", lambda: {
             package for package, state in self.states(self.tebo).items() if state == "incomplete"} == {"tender/1"})
-        self.wait_alarm(self.tebo, "data-damaged")
+        self.wait_own_alarm(self.tebo, "data-damaged")
         self.tebo.kill9()
         self.tebo.start()
         self.cluster.wait_level()

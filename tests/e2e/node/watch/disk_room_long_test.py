@@ -10,6 +10,7 @@ import time
 from cluster import main, run, wait_for
 from documents_case import DocumentsCase
 from notify_case import MailServer, NotifyCase, mail_to
+from waits import wait_alarm
 
 MIB = 1 << 20
 
@@ -34,7 +35,7 @@ class DiskRoomTest(DocumentsCase):
             os.posix_fallocate(other.fileno(), 0, other.tell() + self.free() - free)
 
     def alarm(self, name):
-        return wait_for(name, lambda: [one["text"] for one in self.cluster.status()["alarms"] if one["id"] == name])[0]
+        return wait_alarm(self.cluster.status, name)["text"]
 
     def test_ninety_percent_and_then_a_put_that_does_not_fit(self):
         self.leave_free(85 * MIB)

@@ -9,9 +9,10 @@ import signal
 import subprocess
 
 from cluster import main, program, run, say, wait_for
+from local_office import tree
 from pg_case import DATABASE
 from rehearsal_case import AGREED, CATALOG, RehearsalCase
-from takeover_case import tree
+from waits import wait_alarm
 
 
 class RehearsalLongTest(RehearsalCase):
@@ -60,7 +61,7 @@ class RehearsalLongTest(RehearsalCase):
             self.assertIn(f"replace {other} with {warm}.", last)
         self.assertEqual((jambi.server.rows("postgres", CATALOG), os.path.exists(places[1][1])), (before, False))
         self.assertEqual(self.drills(), [("rehearsal", "failed")])
-        wait_for("the alarm", lambda: "drill-failed" in [one["id"] for one in self.cluster.status()["alarms"]])
+        wait_alarm(self.cluster.status, "drill-failed")
         told = run("env", "KEMBAR_LANG=id", program("kembarctl"), "--node", self.cluster.addresses, "status").out
         self.assertIn("SPSE tidak berfungsi dengan data hasil pemulihan (geladi dengan SPSE)", " ".join(told.split()))
         self.assertIn("rehearse again", str(self.take_over(jambi, "--dry-run").json()["warnings"]))

@@ -8,6 +8,7 @@ from cluster import main, say, wait_for
 from notify_case import NotifyCase, Webhook, webhook_to
 from pg_case import DATABASE
 from rehearsal_case import AGREED, RehearsalCase
+from waits import wait_recorded
 
 
 class RehearsalTest(RehearsalCase, NotifyCase):
@@ -45,7 +46,7 @@ class RehearsalTest(RehearsalCase, NotifyCase):
         rehearsal = self.rehearse(*AGREED)
         tebo.server.sql(DATABASE, "CREATE INDEX versi_baru ON paket (nama)")
         wait_for("the new schema", lambda: b"versi_baru" in tebo.agent.tail.update().latest["schema/post-data"])
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         sums = tebo.sums()
         self.assert_told("last rehearsed in Jambi .* schema has changed since")
         self.store_bid(jambi)

@@ -15,6 +15,7 @@ from pg_server import bin_dir
 from printed import MOVE, printed
 from slips_judge import assert_safe
 from slips_offices import ADDRESS, PG_CTL, UPLOADS, offices_of_test
+from waits import wait_status
 
 COMMAND = "kembarctl --yes protect --spse-is-here"
 RESTART = "env -u PGUSER systemctl restart kembar-agent"
@@ -84,17 +85,14 @@ class SpseIsHere(unittest.TestCase):
         self.tebo.type(RESTART)
         for number in range(4, 10):
             self.bid(self.tebo, number, number % 3 + 1)
-        self.offices.wait_recorded("tebo")
+        self.offices.wait_office_recorded("tebo")
         self.copy_database()
         assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=5))
 
-    def wait_doubt(self, words=""):
+    def wait_doubt_says(self, words=""):
         """Returns the first status whose alarm has these words."""
-        def status_in_doubt():
-            status = self.tebo.ask("status")
-            return any(one["id"] == "source-in-doubt" and words in one["text"] for one in status["alarms"]) and status
-
-        return wait_for(f"the alarm {words}", status_in_doubt, 150, poll_s=2)
+        return wait_status(lambda: self.tebo.ask("status"), f"the alarm {words}", lambda status: any(
+            one["id"] == "source-in-doubt" and words in one["text"] for one in status["alarms"]), 150, poll_s=2)
 
     def doctor(self):
         said = self.tebo.begin("kembarctl doctor").end()[1]
@@ -110,9 +108,9 @@ class SpseIsHere(unittest.TestCase):
         for first, options in ((10, ""), (20, likely)):
             for number in range(first, first + 6):
                 self.bid(self.tebo, number, number % 3 + 1, "baru")
-            status = self.wait_doubt()
+            status = self.wait_doubt_says()
             wait_for("both sites to take the recovery point back",
-                     lambda: datetime.datetime.fromisoformat(self.wait_doubt()["safe_until"]) < moved, poll_s=1)
+                     lambda: datetime.datetime.fromisoformat(self.wait_doubt_says()["safe_until"]) < moved, poll_s=1)
             self.assertNotIn("10.pdf", json.dumps(status["alarms"]))
             for said in (self.doctor(), self.here(options)):
                 self.assertRegex(said, r"(?s)paket/2/10.pdf.*baru .*: 1 session of epns.*records: no session")
@@ -126,10 +124,10 @@ class SpseIsHere(unittest.TestCase):
         self.show_what_bids_look_like()
         for number in range(100, 122):
             self.upload(self.tebo, number, 1)
-        self.wait_doubt("keep arriving")
+        self.wait_doubt_says("keep arriving")
         for number in range(20, 24):
             self.bid(self.tebo, number, 2)
-        self.wait_doubt("whole bids arrive again, but this database still has no rows for at least 22 files")
+        self.wait_doubt_says("whole bids arrive again, but this database still has no rows for at least 22 files")
         said, files = self.doctor(), {f"paket/1/{number}.pdf" for number in range(100, 122)}
         self.assertNotIn("--database baru", said)
         [evidence] = self.tebo.ask("doctor")["in_doubt"]

@@ -32,7 +32,7 @@ class AccessTest(unittest.TestCase):
         self.assertIsNone(self.fault())
         self.bids += 1
         self.tebo.sql(f"INSERT INTO tawaran VALUES ({self.bids}, 1, 'after the repair')")
-        self.offices.wait_recorded("tebo")
+        self.offices.wait_office_recorded("tebo")
 
     def test_protect_repairs_the_access_but_no_empty_server(self):
         tebo = self.tebo

@@ -12,7 +12,8 @@ import sys
 import hanging
 from cluster import PATIENCE, RUN_S, main, program, run
 from documents_case import DocumentsCase
-from pg_case import DATABASE, PgTest
+from pg_case import PgTest
+from small_office import capture_database
 
 
 def server_of(test, **daemons):
@@ -115,12 +116,7 @@ class DoctorDeadline(DocumentsCase):
 
 class FrozenPostgres(PgTest):
     def test_postgres_is_frozen(self):
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, "CREATE TABLE paket (id int PRIMARY KEY)")
-        cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(cluster, server, DATABASE)
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(self, "CREATE TABLE paket (id int PRIMARY KEY)", self.mapping())
         with open(f"{server.data}/postmaster.pid", encoding="utf-8") as file:
             postmaster = int(file.readline())
         os.kill(postmaster, signal.SIGSTOP)

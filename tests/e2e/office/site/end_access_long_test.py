@@ -11,12 +11,12 @@ import shutil
 import sys
 import time
 import unittest
-from datetime import datetime
 
 from cluster import SOURCE, main, wait_for
 from machine import CODE
 from printed import RUNBOOK, printed, text_of
 from slips_offices import ADDRESS, APPLICATION, POSTGRES, UPLOADS, offices_of_test
+from waits import wait_safe_after
 
 sys.path.append(os.path.join(SOURCE, "tests", "formats"))
 from releases import programs_of  # noqa: E402
@@ -67,7 +67,7 @@ class EndAccessTest(unittest.TestCase):
             server.type("cp -a /etc/kembar old-$HOSTNAME; mkdir offline-$HOSTNAME;"
                         "mv /etc/kembar/{authority.key,person-colleague.pem} offline-$HOSTNAME")
             self.bed.do_without_notifier(server.name, "tebo")
-        self.wait_safe(self.tebo)
+        self.wait_server_safe(self.tebo)
         self.tebo.type("kembarctl prove --package paket/1 --to old.proof; kembarctl checkpoint --keys >keys.txt")
 
     def use_0_7_0(self, *servers):
@@ -88,23 +88,14 @@ class EndAccessTest(unittest.TestCase):
         self.join(self.tebo, "invite spare", spare)
         self.join(self.jambi, "invite spare", spare)
         self.bed.do_without_notifier("spare", "tebo")
-        self.wait_safe(self.tebo)
+        self.wait_server_safe(self.tebo)
         return spare
 
-    def wait_safe(self, server):
-        since = time.time()
-
-        def safe():
-            status = server.ask("status")
-            return status and status["safe"] and datetime.fromisoformat(status["safe_until"]).timestamp() > since
-
-        try:
-            wait_for("Safe", safe, 150, poll_s=2)
-        except AssertionError:
-            self.fail(server.begin("kembarctl status").end()[1])
+    def wait_server_safe(self, server):
+        wait_safe_after(lambda: server.ask("status") or {}, time.time(), 150, poll_s=2)
 
     def assert_office_is_well(self, server):
-        self.wait_safe(server)
+        self.wait_server_safe(server)
         server.type(f"kembarctl verify-proof old.proof --keys keys.txt --file {UPLOADS}/paket/1/penawaran.pdf")
         self.assertNotIn("distrust", server.type("kembarctl doctor"))
 
@@ -178,7 +169,7 @@ class EndAccessTest(unittest.TestCase):
         self.assertIn("Jambi may still accept", agree(tebo, REISSUE))
         hub.type("systemctl start kembard")
         self.assert_refused(self.keys_of("tebo"), hub)
-        self.wait_safe(tebo)
+        self.wait_server_safe(tebo)
         wait_for("the confirmation", lambda: not tebo.ask("access")["unconfirmed"])
         self.assertIn("from tebo", agree(hub, "kembarctl access"))
         hub.type("kembar-certificates revoke node/hub2 --yes")  # its offices need not do that
@@ -324,7 +315,7 @@ class EndAccessTest(unittest.TestCase):
                               [distrust, distrust.replace("tebo", "spare")])
         agree(hub, distrust)
         self.assert_refused(self.keys_of("tebo"), hub)
-        self.wait_safe(bungo)
+        self.wait_server_safe(bungo)
 
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ class InsidePostgresTest(unittest.TestCase):
 
     def recovers(self):
         self.tebo.sql("INSERT INTO tawaran VALUES (9, 1, 'after the repair')")
-        self.offices.wait_recorded("tebo")
+        self.offices.wait_office_recorded("tebo")
 
     def test_a_server_that_will_not_start(self):
         tebo = self.tebo

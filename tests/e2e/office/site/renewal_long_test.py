@@ -42,7 +42,7 @@ class RenewalTest(InitCase):
         return sorted((f"{node}: {alarm['id']}", alarm["text"]) for alarm in self.tebo.ctl("status").json()["alarms"]
                       if alarm["id"] != "no-notifier" for node in alarm["nodes"] or ["kembarctl"])
 
-    def wait_alarms(self, *ids):
+    def wait_certificate_alarms(self, *ids):
         wait_for(f"the alarms {ids}", lambda: [name for name, _ in self.alarms()] == list(ids))
         return " ".join(text for _, text in self.alarms())
 
@@ -64,8 +64,9 @@ class RenewalTest(InitCase):
             rm authority.key person-colleague.pem
             (openssl pkey -in page.pem; openssl x509 -in page.pem -signkey page.pem -days 20) >short
             mv short page.pem""")
-        wait_for("the alarm to name each", lambda: ", ".join(names) in self.wait_alarms("jambi: renew-soon"))
-        self.assertNotIn("guest", self.wait_alarms("jambi: renew-soon"))  # it was meant to be short
+        wait_for("the alarm to name each",
+                 lambda: ", ".join(names) in self.wait_certificate_alarms("jambi: renew-soon"))
+        self.assertNotIn("guest", self.wait_certificate_alarms("jambi: renew-soon"))  # it was meant to be short
         checked = run(program("kembard"), "--config", jambi.config_path, "--check")
         self.assertRegex(checked.out, r"(?s)agent-drill\.pem.*kembar-certificates renew")
 
@@ -75,7 +76,7 @@ class RenewalTest(InitCase):
         drill.chmod(0o640)
         before = {name: jambi.read(name) for name in ("authority.pem", "authorities.pem", "node-jambi.pem")}
         self.assertIn("person-colleague.pem to that person", self.renew(jambi).out)
-        self.wait_alarms()
+        self.wait_certificate_alarms()
         self.assertEqual([jambi.read(name) == text for name, text in before.items()], [True, True, False])
         self.assertEqual(drill.stat().st_mode & 0o777, 0o640)
         self.assertNotIn("authority.key", os.listdir(jambi.folder))
@@ -94,19 +95,20 @@ class RenewalTest(InitCase):
             return run(program("kembard"), "--config", jambi.config_path, "--check")
 
         checked = issue(6)
-        self.assertIn("its issuer: CN=R 11,O=Public", self.wait_alarms("jambi: page-certificate-ends"))
+        self.assertIn("its issuer: CN=R 11,O=Public", self.wait_certificate_alarms("jambi: page-certificate-ends"))
         self.assertIn("CN=R 11,O=Public", " ".join(checked.out.split()))
         self.assertNotIn("kembar-certificates", checked.out + self.tebo.ctl("status").out)
         self.assertEqual(issue(8).code, 0)
-        self.wait_alarms()
+        self.wait_certificate_alarms()
 
     def test_the_authority_is_announced_at_both_sites_and_renewed_without_joining(self):
         self.let_authority_end(3)
-        self.assertIn("authority of jambi.go.id", self.wait_alarms("jambi: authority-ends", "tebo: authority-ends"))
+        self.assertIn("authority of jambi.go.id",
+                      self.wait_certificate_alarms("jambi: authority-ends", "tebo: authority-ends"))
         self.assertIn("Send ", self.renew(self.jambi).out)
-        self.wait_alarms("tebo: authority-ends")
+        self.wait_certificate_alarms("tebo: authority-ends")
         self.trust()
-        self.wait_alarms()
+        self.wait_certificate_alarms()
 
     def test_an_authority_that_has_ended_is_named_and_renewed(self):
         self.let_authority_end(-1)

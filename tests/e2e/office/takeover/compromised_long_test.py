@@ -18,7 +18,7 @@ class CompromisedTest(unittest.TestCase):
     def setUp(self):
         self.offices = offices_of_test(self.addCleanup)
         self.offices.open()
-        self.offices.wait_recorded("tebo")
+        self.offices.wait_office_recorded("tebo")
         self.tebo, self.jambi = self.offices["tebo"], self.offices["jambi"]
 
     def delete_ca_of_tebo(self):
@@ -38,7 +38,7 @@ class CompromisedTest(unittest.TestCase):
         self.offices.restart()
         self.offices.home["tebo"] = "jambi"
         jambi.sql("INSERT INTO tawaran VALUES (4, 1, 'after the takeover')")
-        self.offices.wait_recorded("tebo")
+        self.offices.wait_office_recorded("tebo")
 
         spare = self.offices.add_server("spare")
         waiting = jambi.begin(f"kembarctl --yes invite tebo --code {CODE}")

@@ -8,11 +8,11 @@ import html
 import os
 import re
 
-from cluster import free_port, main, wait_for
+from cluster import main, wait_for
 from documents_case import read
-from pg_case import DATABASE
-from proxy import Proxy
-from spse_office import SpseOfficeCase
+from office_links import proxied_link
+from pg_case import DATABASE, PgTest
+from spse_office import open_spse_office
 
 FAST_BYTES_PER_S, SLOW_BYTES_PER_S = 100_000_000, 125_000
 LARGE_BYTES = 20_000_000
@@ -22,17 +22,12 @@ def flat(text):
     return " ".join(text.split())
 
 
-class FireDuringRush(SpseOfficeCase):
-    def start_cluster(self, *names):
-        cluster = self.make_cluster(*names)
-        self.link = Proxy(free_port(), cluster["jambi"].address)
-        self.addCleanup(self.link.stop)
-        self.link.forward.bytes_per_s = FAST_BYTES_PER_S
-        cluster["tebo"].write_config([("jambi", self.link.address)], usual_times=True)
-        cluster["jambi"].write_config([("tebo", "")], usual_times=True)
-        cluster.start()
-        cluster.create_log("tebo")
-        return cluster
+class FireDuringRush(PgTest):
+    def setUp(self):
+        super().setUp()
+        self.office = open_spse_office(self, proxied_link(self, FAST_BYTES_PER_S, dialer="tebo", usual_times=True))
+        self.cluster, self.tebo, self.jambi = self.office.cluster, self.office.tebo, self.office.jambi
+        self.link, self.spse = self.office.link.proxy, self.office.application.spse
 
     def rush(self):
         """Three large bids, each followed by small ones for other tenders. Returns all bids, and the large ones."""
@@ -43,8 +38,8 @@ class FireDuringRush(SpseOfficeCase):
         spared = [tender for tender in tenders if tender not in hit]
         small, large = [], []
         for turn, tender in enumerate(hit):
-            large.append(self.send_bid(self.tebo, tender, LARGE_BYTES))
-            small += [self.send_bid(self.tebo, other, 5_000) for other in spared[turn::len(hit)]]
+            large.append(self.office.application.send_bid(self.tebo, tender, LARGE_BYTES))
+            small += [self.office.application.send_bid(self.tebo, other, 5_000) for other in spared[turn::len(hit)]]
 
         def small_ones_have_passed():
             items = {record["item"] for record in self.cluster.records("jambi")}
@@ -84,7 +79,7 @@ class FireDuringRush(SpseOfficeCase):
         self.burn()
         verdict = re.search(r'(?s)<section class="verdict.*?</section>', self.cluster["jambi"].get("/")[1])[0]
         self.assertLessEqual(len(re.findall("<p>|<li>|<tr>", verdict)), 2, "on a phone, the steps must stay in sight")
-        words = self.words(self.jambi, "--without", "tebo")
+        words = self.office.words(self.jambi, "--without", "tebo")
         views = {"status in the fire": self.cluster.try_ctl("status").out, "the page in the fire": self.page(),
                  "the dry run": self.cluster.ctl(*words, "--dry-run").out,
                  "the takeover": self.cluster.ctl("--yes", *words, seconds=120).out,

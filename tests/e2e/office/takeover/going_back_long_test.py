@@ -8,9 +8,10 @@ import os
 
 from cluster import Agent, main, wait_for
 from going_back_case import FILES, GoingBackCase
+from local_office import tree
 from pg_case import DATABASE
-from plan_case import brief
-from takeover_case import tree
+from restore_plans import brief
+from waits import wait_recorded
 
 
 def now():
@@ -29,9 +30,9 @@ class GoingBackTest(GoingBackCase):
         self.tebo.server.sql(DATABASE, "INSERT INTO paket (nama) SELECT n FROM generate_series(1, 500) n")
         for name in (".doc", ".odt"):
             self.write(self.tebo, name)
-        self.wait_recorded(self.tebo)
+        wait_recorded(self.tebo)
         self.remove(self.tebo, ".pdf")
-        self.wait_recorded(self.tebo)
+        wait_recorded(self.tebo)
         self.cluster.ctl("incident", "expect", "--for", "0")
         return good, moment
 
@@ -121,7 +122,7 @@ class RepairTest(GoingBackCase):
         tebo.server.sql(DATABASE, "UPDATE paket SET nama = 'diubah' WHERE id = 1; DELETE FROM paket WHERE id = 2")
         tebo.upload("paket/1/penawaran.pdf", b"changed")
         os.remove(f"{tebo.dir}/paket/2/laporan.pdf")
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         self.assertEqual(lost("documents", "--to", self.path("empty")), [(0, 2, ["paket/1"])])
         package = ["package", "paket/1", "--dsn", dsn, "--dir", tebo.dir]
         self.assertEqual(lost(*package, code=1) + lost(*package, "--keep-newer"), [])
@@ -130,7 +131,7 @@ class RepairTest(GoingBackCase):
                               (["documents", "--to", tebo.dir], (0, 1))):
             self.assertEqual(lost(*words, code=1), [])
             self.assertEqual(lost(*words, "--overwrite"), [(*counts, ["paket/1"])])
-            self.wait_recorded(tebo)
+            wait_recorded(tebo)
             self.assertEqual(lost(*words, "--overwrite"), [])
 
 

@@ -13,6 +13,7 @@ import subprocess
 from cluster import main, program, wait_for
 from good_files_case import GoodFilesCase
 from pg_case import DATABASE
+from waits import wait_recorded
 
 FILES_ONLY = ("--as-of", "last-good-files")
 
@@ -50,7 +51,7 @@ class GoodFilesLongTest(GoodFilesCase):
         good = self.contents(tebo.dir)
         for path in paths.values():
             os.truncate(f"{tebo.dir}/{path}", 0)
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         self.lose(tebo)
         done = self.cluster.ctl("--yes", *self.words(self.jambi, "--without", "tebo"), seconds=120)
         self.assertEqual((done.err + done.out).count("kembarctl restore"), 1)

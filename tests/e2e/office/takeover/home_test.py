@@ -4,35 +4,46 @@
 """Late bids on the old disk are named, and an interrupted way home loses no bid."""
 from cluster import main, wait_for
 from documents_case import read
-from home_case import HomeCase
 from interfaces import assert_keys_kept
+from local_office import Office
+from office_applications import HashedBids
+from pg_case import PgTest
+from waits import wait_mirrored
 
 
-class HomeTest(HomeCase):
+class HomeTest(PgTest):
+    def setUp(self):
+        super().setUp()
+        self.bids = HashedBids()
+        self.office = Office(self, self.bids)
+        self.cluster, self.tebo, self.jambi = self.office.cluster, self.office.tebo, self.office.jambi
+        self.office.start_split_agents()
+        wait_mirrored(self.cluster)
+
     def warned(self):
         return [alarm["nodes"] for alarm in self.cluster.status()["alarms"] if alarm["id"] == "quarantine"]
 
     def test_late_bids_and_an_interrupted_way_home(self):
         tebo, jambi = self.tebo, self.jambi
-        self.of_files.stop()
-        self.bid(tebo, 1, 100)  # only its rows arrive
-        self.wait_loss("missing-files")
-        self.lose_tebo()
-        self.bid(tebo, 2, 101)
-        moment = self.take_over(jambi, "--without", "tebo").json()["safe_until"]
+        self.office.files_agent.stop()
+        self.bids.bid(tebo, 1, 100)  # only its rows arrive
+        self.office.wait_loss("missing-files")
+        self.office.lose_tebo()
+        self.bids.bid(tebo, 2, 101)
+        moment = self.office.take_over(jambi, "--without", "tebo").json()["safe_until"]
         jambi.agent.start(wait=False)
-        self.bid(jambi, 3, 101)  # SPSE uses the number and the path again
+        self.bids.bid(jambi, 3, 101)  # SPSE uses the number and the path again
         self.cluster["tebo"].start()
-        self.wait_safe()
+        wait_mirrored(self.cluster)
 
-        self.interrupt(tebo)
-        self.bid(jambi, 4, 102)
-        done = self.take_over(tebo)
+        self.office.interrupt_takeover(tebo)
+        self.bids.bid(jambi, 4, 102)
+        done = self.office.take_over(tebo)
         self.assertIn("SPSE has worked at the other site meanwhile", done.err)
         self.assertEqual(done.json()["losses"], [])
-        self.assertEqual(self.new_bids(tebo), ([100, 101, 102],) * 2)
+        self.assertEqual(self.bids.new_bids(tebo), ([100, 101, 102],) * 2)
 
-        stated = self.statement()
+        stated = self.office.statement()
         assert_keys_kept("after the way home", "report",
                          {"statement": {key: stated[key] for key in ("late", "takeovers")}})
         self.assertEqual([(one["site"], one["safe_until"], one["losses"][0]["packages"])

@@ -11,8 +11,10 @@ import shlex
 import shutil
 
 from cluster import main, run, say, wait_for
+from office_applications import USER
 from pg_case import DATABASE
-from takeover_case import USER, TakeoverCase
+from takeover_case import TakeoverCase
+from waits import wait_recorded
 
 ROUNDS = int(os.environ.get("KEMBAR_ROUNDS", 16))
 # The first rounds have each surrounding once.
@@ -42,7 +44,7 @@ class SurroundingsTest(TakeoverCase):
         if "extension" in drawn and self.extensions:
             self.add_extension(old)
         self.store_bid(old)
-        self.wait_recorded(old)
+        wait_recorded(old)
         if "standby differs" in drawn:
             self.start_differing_standby(new, f"siaga_{number}")
         if "name taken" in drawn:
@@ -66,7 +68,7 @@ class SurroundingsTest(TakeoverCase):
             os.symlink(self.folder, f"{new.dir}/paket/1/baru")
 
     def start_differing_standby(self, site, database):
-        dsn = self.make_standby(site, database)
+        dsn = self.office.make_standby(site, database)
         for name in EXTENSIONS[:len(EXTENSIONS) - len(self.extensions)]:
             site.server.admin.sql(database, f"CREATE EXTENSION {name} CASCADE")
         site.agent.write_sections(self.cluster, f'[sink]\ndsn = "{dsn}"\n').start()
@@ -107,7 +109,7 @@ class SurroundingsTest(TakeoverCase):
         for lack in lacks:
             self.follow(new, lack)
         self.assertEqual(self.dry_run(new)["lacks"], [])
-        self.wait_recorded(old)
+        wait_recorded(old)
         sums = old.sums()
         if "lost" in drawn:
             self.lose(old)

@@ -8,21 +8,20 @@ import time
 
 from cluster import main, wait_for
 from documents_case import read
+from office_applications import USER
 from pg_case import DATABASE
-from takeover_case import USER, TakeoverCase
+from takeover_case import TakeoverCase
 
 SECRET = "of-the-superuser"
 
 
 class TakeoverGuardsTest(TakeoverCase):
-    def words(self, site, *more):
-        return [word + f" password={SECRET}" * word.startswith("host=") for word in super().words(site, *more)]
-
     def link_of_the_user(self, path, target):
         os.symlink(target, path)
         os.chown(path, os.stat(self.tebo.dir).st_uid, -1, follow_symlinks=False)
 
     def test_links_and_the_role_of_the_agent(self):
+        self.office.takeover_login = {"password": SECRET}
         jambi, closed = self.jambi, self.path("only-root")
         os.mkdir(closed, 0o700)
         self.link_of_the_user(jambi.dir, closed)

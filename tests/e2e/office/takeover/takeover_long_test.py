@@ -11,6 +11,7 @@ from cluster import main, wait_for
 from pg_case import DATABASE
 from pg_releases import fetch
 from takeover_case import TakeoverCase
+from waits import wait_recorded
 
 
 class KillTest(TakeoverCase):
@@ -33,14 +34,14 @@ class IncidentTest(TakeoverCase):
         tebo.server.sql(DATABASE, "INSERT INTO paket (nama) SELECT 'Paket ' || n FROM generate_series(1, 500) n")
         for number in range(120):
             tebo.upload(f"paket/1/{number}.pdf", b"%d" % number)
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         self.start_warm_copies(self.jambi, "epns_siaga")
         good = tebo.sums()
         tebo.server.sql(DATABASE, "DELETE FROM paket WHERE id > 5")
         for number in range(120):
             tebo.upload(f"paket/1/{number}.pdf", self.random.randbytes(100))
         wait_for("an incident of each source", lambda: len({one["source"] for one in self.open_incidents()}) == 2, 60)
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         return good
 
     def take_over_as_of(self, choice, sums):
@@ -103,7 +104,7 @@ class OldOfficeTest(TakeoverCase):
         tebo.server.admin.sql(DATABASE, "CREATE EXTENSION pg_trgm")
         tebo.server.sql(DATABASE, "CREATE INDEX mirip ON paket USING gin (nama gin_trgm_ops)")
         wait_for("the index to be recorded", lambda: b"mirip" in tebo.agent.tail.update().latest["schema/post-data"])
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         self.assertIn("on the way home", " ".join(self.take_over(jambi, "--dry-run").json()["warnings"]))
         rights = tebo.sums()[1]
         self.lose(tebo)

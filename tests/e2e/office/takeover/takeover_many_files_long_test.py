@@ -12,7 +12,10 @@ import sys
 
 import old_kernel
 from cluster import die_with_parent, main, program, run, wait_for
-from takeover_case import USER, TakeoverCase, tree
+from local_office import tree
+from office_applications import USER
+from takeover_case import TakeoverCase
+from waits import wait_recorded
 
 FILES = 300
 
@@ -27,7 +30,7 @@ class ManyFiles(TakeoverCase):
                 file.write(self.random.randbytes(number))
             for path in (folder, file.name):
                 shutil.chown(path, USER, USER)
-        self.wait_recorded(self.tebo)
+        wait_recorded(self.tebo)
         self.sums = self.tebo.sums()
         self.lose(self.tebo)
         self.command = [program("kembarctl"), "--node", self.cluster.addresses, "--yes",

@@ -10,6 +10,7 @@ from cluster import main, wait_for
 from pg_case import DATABASE
 from pg_releases import fetch
 from takeover_case import TakeoverCase
+from waits import wait_copied, wait_recorded
 
 SWAP = "ALTER TABLE {0} RENAME a TO x; ALTER TABLE {0} RENAME b TO a; ALTER TABLE {0} RENAME x TO b"
 # The log knows all values after these. Each has a table of its own.
@@ -45,13 +46,12 @@ class MigrationCase(TakeoverCase):
                      f"INSERT INTO {table} SELECT n, 10 - n, '{table}' || n, 'b' || n FROM generate_series(1, 9) n")
         if "tukar" in tables:  # the server does not send such a value again in an update
             self.sql("ALTER TABLE tukar ALTER b SET STORAGE EXTERNAL; UPDATE tukar SET b = repeat(b, 9000)")
-        self.wait_copied(tables)
+        self.wait_tables_recorded(tables)
 
-    def wait_copied(self, tables):
-        tail = self.tebo.agent.tail
+    def wait_tables_recorded(self, tables):
         for table in tables:
-            wait_for(f"the copy of {table}", lambda: "storage" in (tail.update().json(f"table/public.{table}") or {}))
-        self.wait_recorded(self.tebo)
+            wait_copied(self.tebo.agent, table)
+        wait_recorded(self.tebo)
 
     def keep_open(self):
         self.session = self.enterContext(subprocess.Popen(
@@ -78,7 +78,7 @@ class MigrationCase(TakeoverCase):
         query = "".join(f"SELECT '{table}', md5(to_json(t)::text), id FROM {table} t ORDER BY id;" for table in tables)
         return site.server.admin.try_sql(database, query).out.splitlines()
 
-    def wait_warm(self, tables):
+    def wait_warm_rows(self, tables):
         wanted = self.rows(self.tebo, tables)
         wait_for("the warm copy to be equal", lambda: self.rows(self.jambi, tables, "siaga") == wanted, 60)
 
@@ -109,7 +109,7 @@ class InMigration(MigrationCase):
 
     def check_accepted_column(self, column):
         self.sql("CREATE TABLE tanpa AS SELECT n AS id, n AS a FROM generate_series(1, 9) n")
-        self.wait_copied(["tanpa"])
+        self.wait_tables_recorded(["tanpa"])
         self.keep_open()
         self.sql(f"ALTER TABLE tanpa ADD c {column}")
         self.wait_new_sql()
@@ -131,7 +131,7 @@ class InMigration(MigrationCase):
         self.make_tables(KNOWN)
         self.start_warm_copies(self.jambi, "siaga")
         tables = self.migrate(KNOWN)
-        self.wait_warm(tables)
+        self.wait_warm_rows(tables)
         self.assertTrue(self.lose_and_compare(tables)["warm"]["database"])
 
     def test_each_moment_and_the_end(self):
@@ -140,9 +140,9 @@ class InMigration(MigrationCase):
         first = self.cluster.status()["last_index"]
         tables = self.migrate(KNOWN)
         self.session.communicate("COMMIT;\n")
-        self.wait_copied(tables)
+        self.wait_tables_recorded(tables)
         self.sql("DELETE FROM kunci WHERE id = 3")
-        self.wait_warm(tables)
+        self.wait_warm_rows(tables)
         moments, changed = [], False
         for record in self.cluster.records():
             changed = changed or record["index"] > first and record["item"].startswith(("table/", "schema/"))

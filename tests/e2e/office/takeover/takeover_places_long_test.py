@@ -12,8 +12,9 @@ import shutil
 
 from cluster import main, run
 from documents_case import read
+from office_applications import USER
 from pg_case import DATABASE
-from takeover_case import USER, TakeoverCase
+from takeover_case import TakeoverCase
 
 
 class PlacesTest(TakeoverCase):

@@ -5,20 +5,19 @@
 """The primary site is destroyed while small bids pass a large one on a slow link. Each bid that the application cannot
 open afterwards is named, or lies after the stated time. No complete bid is called lost, and all outlets agree."""
 import collections
-import datetime
 import html
 import os
-import shutil
 import time
 
-from cluster import Agent, main, wait_for
+from cluster import main, wait_for
 from documents_case import read
 from interfaces import assert_keys_kept
+from local_office import Office
+from office_applications import USER, Application
+from office_links import proxied_link
 from page_case import Visitor, add_page
-from pg_case import DATABASE
-from proxied_case import ProxiedTest
-from shortfall_case import ShortfallCase
-from takeover_case import USER
+from pg_case import DATABASE, PgTest
+from waits import seconds_of, wait_mirrored
 
 SCHEMA = """
 CREATE TABLE paket (id int PRIMARY KEY, nama text);
@@ -44,26 +43,14 @@ LISTED_WITHOUT_NAME = r"Jembatan \(?PUPR\)?\s*1 file\b|this package lacked 1 fil
 Bid = collections.namedtuple("Bid", "path sent")
 
 
-def seconds_of(text):
-    return datetime.datetime.fromisoformat(text).timestamp()
-
-
-class RushTest(ShortfallCase, ProxiedTest):
-    RULES = RULES
-
-    def start_cluster(self, *_):
-        return self.start_proxied(LINK_BYTES_PER_S)[0]
-
-    def open_office(self, site):
-        site.server.create_database(DATABASE)
-        site.server.sql(DATABASE, SCHEMA)
-        os.makedirs(site.dir)
-        shutil.chown(site.dir, USER, USER)
-        self.of_files = Agent("files", site.config_dir)
-        self.agents.append(self.of_files)
+class RushTest(PgTest):
+    def setUp(self):
+        super().setUp()
+        self.office = Office(self, Application(SCHEMA, RULES), proxied_link(self, LINK_BYTES_PER_S))
+        self.cluster, self.tebo, self.jambi = self.office.cluster, self.office.tebo, self.office.jambi
 
     def send(self, package, path, size=20_000):
-        os.rename(self.path("staged", self.random.randbytes(size)), f"{self.tebo.dir}/{path}")
+        os.rename(self.path("staged", self.office.random.randbytes(size)), f"{self.tebo.dir}/{path}")
         self.tebo.server.sql(DATABASE, f"""
             WITH file AS (INSERT INTO konten (jalur, ukuran) VALUES ('{path}', {size}) RETURNING id)
             INSERT INTO penawaran (paket, konten) SELECT {package}, id FROM file""")
@@ -113,8 +100,8 @@ class RushTest(ShortfallCase, ProxiedTest):
     def test_only_what_is_missing_is_asked_for_again(self):
         bids = [self.send(1, "lama.rhs")]
         add_page(self.cluster["jambi"])
-        self.start_agents()
-        self.wait_safe()
+        self.office.start_split_agents()
+        wait_mirrored(self.cluster)
         units = {"kepala": ["--all"], "pupr": ["--unit", "PUPR"], "rsud": ["--unit", "RSUD"]}
         self.passwords = {name: self.cluster.ctl_json("account", "add", name, *units[name])["password"]
                           for name in units}
@@ -125,16 +112,16 @@ class RushTest(ShortfallCase, ProxiedTest):
         self.cluster.wait_level()
         self.cluster["tebo"].kill9()
         bids += [large, *small, self.send(2, "akhir.rhs")]
-        self.of_files.stop()
+        self.office.files_agent.stop()
 
         wait_for("the mirror to miss the primary", lambda: self.cluster.status().get("recovery") and
                  self.cluster.ctl_json("report")["statement"]["cause"] == "primary-silent")
         options = ["--without", "tebo", "--owner", USER]
-        words = self.words(self.jambi, *options)
-        planned = self.take_over(self.jambi, *options, "--dry-run").json()["recovery"]
+        words = self.office.words(self.jambi, *options)
+        planned = self.office.take_over(self.jambi, *options, "--dry-run").json()["recovery"]
         self.assert_told(planned, self.cluster.ctl(*words, "--dry-run").out)
         done = self.cluster.ctl("--yes", *words, seconds=120).out
-        answer = self.take_over(self.jambi, *options).json()
+        answer = self.office.take_over(self.jambi, *options).json()
         account = answer["recovery"]
         self.assert_told(account, done)
         self.assertIn("Ask again for the files that are missing in paket/1.", " ".join(done.split()))

@@ -7,13 +7,21 @@ import re
 
 from cluster import main
 from interfaces import assert_keys_kept
-from pg_case import DATABASE
-from shortfall_case import ShortfallCase
+from local_office import Office
+from office_applications import Bids
+from pg_case import DATABASE, PgTest
+from shortfalls import lose_during_job
 
 
-class ShortfallTest(ShortfallCase):
+class ShortfallTest(PgTest):
+    def setUp(self):
+        super().setUp()
+        self.bids = Bids()
+        self.office = Office(self, self.bids)
+        self.cluster, self.tebo, self.jambi = self.office.cluster, self.office.tebo, self.office.jambi
+
     def test_rows_have_passed_their_files(self):
-        commands = self.lose_during_job(rows_ahead=True, warm=False)
+        commands = lose_during_job(self.office, rows_ahead=True, warm=False)
         self.assert_committee_is_told()
         here = ["--dsn", self.jambi.server.dsn(DATABASE, user="kembar"), "--dir", self.jambi.dir]
         for words in (["restore", "package", "paket/1", *here], ["package", "show", "paket/1"]):
@@ -25,19 +33,19 @@ class ShortfallTest(ShortfallCase):
         stated = self.cluster.try_ctl("--output", "json", "report").json()["statement"]
         assert_keys_kept("stated shortfall", "report", {"statement": {"shortfall": stated["shortfall"]}})
         assert_keys_kept("shortfall", "takeover",
-                         {"shortfall": self.take_over(self.jambi, "--without", "tebo").json()["shortfall"]})
+                         {"shortfall": self.office.take_over(self.jambi, "--without", "tebo").json()["shortfall"]})
         self.assertIn("never had 1 of", self.cluster.try_ctl("restore", "package", "paket/7", *here).out)
 
-        self.type_all([commands[0] + " --keep row/public.penawaran/1", *commands[1:]])
-        self.assertEqual(self.unreadable(), [1])
-        self.type_all(commands[:1])
-        self.assertEqual(self.unreadable(), [])
+        self.office.type_all([commands[0] + " --keep row/public.penawaran/1", *commands[1:]])
+        self.assertEqual(self.bids.unreadable(self.jambi), [1])
+        self.office.type_all(commands[:1])
+        self.assertEqual(self.bids.unreadable(self.jambi), [])
 
     def assert_committee_is_told(self):
         def page(query):
             return self.cluster["jambi"].get(query)[1]
 
-        until = self.take_over(self.jambi, "--without", "tebo").json()["safe_until"]
+        until = self.office.take_over(self.jambi, "--without", "tebo").json()["safe_until"]
         minute = datetime.datetime.fromisoformat(until).strftime(":%M:%S")
         first = re.sub("(?s)<section class=next>.*?</section>", "", page("/?lang=en"))  # without the staff's steps
         self.assertRegex(first, f"(?s)SPSE has moved to Jambi.*accepted after [^<]*{minute}.*5 packages are incomplete")

@@ -10,8 +10,11 @@ import subprocess
 
 from cluster import main, program, wait_for
 from documents_case import read
+from local_office import tree
+from office_applications import OTHER_USER, USER
 from pg_case import DATABASE
-from takeover_case import OTHER_USER, USER, TakeoverCase, tree
+from takeover_case import TakeoverCase
+from waits import wait_initial_sync, wait_recorded
 
 
 class TakeoverTest(TakeoverCase):
@@ -67,8 +70,8 @@ class TakeoverTest(TakeoverCase):
         tebo.server.sql(DATABASE, "ALTER TABLE sesi ADD sejak timestamptz")
         wait_for("a new filling", lambda: jambi.server.try_sql("epns_siaga", "SELECT sejak FROM sesi").code == 0)
         self.store_bid(tebo)
-        self.wait_recorded(tebo)
-        wait_for("Jambi to know a moment", lambda: self.cluster.node_status("jambi")["data_until"], 60)
+        wait_recorded(tebo)
+        wait_initial_sync(self.cluster)
         self.cluster.wait_level()
         sums = tebo.sums()
         self.lose(tebo)
@@ -145,7 +148,7 @@ class TakeoverTest(TakeoverCase):
             "settings": {"session_preload_libraries": "jahat", "timezone": "../../jahat", "datestyle": "SQL, DMY"},
             "keys": keys})
         self.wait_captured(tebo.agent)
-        self.wait_recorded(tebo)
+        wait_recorded(tebo)
         tebo.agent.terminate()
         self.forge("office/documents/file_prod", {"dir": self.path("jahat"), "mapping": "[[", "keys": keys})
         for number, (path, owner, mode) in enumerate([("../jahat", USER, "0777"), ("akar", "root:root", "6777"),

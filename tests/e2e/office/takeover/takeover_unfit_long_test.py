@@ -6,36 +6,40 @@ import os
 
 from cluster import main
 from interfaces import assert_keys_kept
-from pg_case import DATABASE
-from shortfall_case import BY_PATH, ShortfallCase
+from local_office import Office
+from office_applications import BY_PATH, Bids
+from pg_case import DATABASE, PgTest
+from waits import wait_mirrored, wait_no_difference
 
 OWN = "paket/3/3.doc"  # its row names it, and its path puts it into the package too
 
 
-class UnfitTest(ShortfallCase):
+class UnfitTest(PgTest):
     def test_emptied_and_cut_files(self):
-        cluster, tebo, jambi = self.cluster, self.tebo, self.jambi
+        bids = Bids()
+        office = Office(self, bids)
+        cluster, tebo, jambi = office.cluster, office.tebo, office.jambi
         tebo.upload(OWN, b"bid 3")
         tebo.upload("7.doc", b"")
         tebo.server.sql(DATABASE, f"UPDATE penawaran SET berkas = '{OWN}' WHERE id = 3;"
                                   "INSERT INTO penawaran VALUES (7, 7, NULL, '7.doc', NULL)")
-        self.start_agents()
-        self.wait_safe()
+        office.start_split_agents()
+        wait_mirrored(cluster)
         for path, size in (("2.doc", 0), (OWN, 0), ("4.doc", 2), (BY_PATH, 0)):
             os.truncate(f"{tebo.dir}/{path}", size)
-        self.wait_equal("documents")
+        wait_no_difference(cluster.try_ctl, *tebo.files_to_compare())
         # SPSE works on. Files without any later row would put the database in doubt, and hold the recovery point back.
         tebo.server.sql(DATABASE, "UPDATE paket SET nama = 'Jalan' WHERE id = 1")
-        self.wait_safe()
+        wait_mirrored(cluster)
         incomplete = [one["package"] for one in cluster.ctl_json("package", "list") if one["state"] == "incomplete"]
         self.assertEqual(incomplete, ["paket/2", "paket/3", "paket/4"])
-        self.lose_tebo()
+        office.lose_tebo()
 
-        done = self.take_over(jambi, "--without", "tebo").json()
+        done = office.take_over(jambi, "--without", "tebo").json()
         self.assertEqual([(one["kind"], one["packages"]) for one in done["losses"]], [("mismatch", incomplete)])
         for key in ("incomplete", "spoiled"):
             self.assertEqual([one["package"] for one in done["shortfall"][key]], incomplete)
-        last_lines = cluster.ctl("--yes", *self.words(jambi, "--without", "tebo")).out
+        last_lines = cluster.ctl("--yes", *office.words(jambi, "--without", "tebo")).out
         for one in done["shortfall"]["spoiled"]:
             self.assertIn(one["command"], last_lines)
             self.assertIn(one["command"].replace(jambi.dir, "DIR"), cluster.ctl("package", "show", one["package"]).out)
@@ -46,9 +50,9 @@ class UnfitTest(ShortfallCase):
             plan = cluster.ctl_json("restore", "package", package, "--dry-run", "--dir", jambi.dir,
                                     "--dsn", jambi.server.dsn(DATABASE, user="kembar"))
             self.assertEqual([one["kind"] for one in plan["losses"]], kinds)
-        self.assertEqual(self.unreadable(), [2, 3, 4, 6])
-        self.type_all(one["command"] for one in done["shortfall"]["spoiled"])
-        self.assertEqual(self.unreadable(), [6], "no row says that the last file must have a content")
+        self.assertEqual(bids.unreadable(jambi), [2, 3, 4, 6])
+        office.type_all(one["command"] for one in done["shortfall"]["spoiled"])
+        self.assertEqual(bids.unreadable(jambi), [6], "no row says that the last file must have a content")
 
 
 if __name__ == "__main__":

@@ -9,8 +9,9 @@ from cluster import main, wait_for
 from edited_office import commands_in
 from going_back_case import FILES
 from good_files_case import GoodFilesCase
+from local_office import tree
 from pg_case import DATABASE
-from takeover_case import tree
+from waits import wait_no_difference
 
 FIRST, PAUSE_S = "paket/1/penawaran.pdf", 10
 
@@ -52,8 +53,7 @@ class UnevenAttackTest(GoodFilesCase):
         tebo.server.sql(DATABASE, "INSERT INTO content SELECT n, 'paket/1/' || n || '.ijin' "
                                   f"FROM generate_series(0, {FILES}) n")
         self.wait_in_log(".ijin")
-        wait_for("the rows", lambda: self.cluster.try_ctl(
-            "compare", "postgres", "--dsn", tebo.server.dsn(DATABASE), "--as-of", "newest").code == 0)
+        wait_no_difference(self.cluster.try_ctl, *tebo.rows_to_compare(), "--as-of", "newest")
         files |= {path: facts for path, facts in tree(tebo.dir).items() if path.endswith(".ijin")}
         shown = self.take_over_and_repair("last-good-files")
         self.assertIn(f"Outside the packages: paket/1/{FILES}.ijin", shown)

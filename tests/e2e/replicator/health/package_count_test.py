@@ -6,17 +6,14 @@ import os
 
 from cluster import main, wait_for
 from documents_case import DocumentsCase
+from waits import wait_shown
 
 PACKAGES = 12
 
 
 class PackageCountTest(DocumentsCase):
     def first_safe_screen(self, cluster):
-        def screen():
-            text = cluster.try_ctl("--output", "table", "status").out
-            return text.startswith("Safe") and text
-
-        return wait_for("the verdict", screen)
+        return wait_shown(lambda: cluster.try_ctl("--output", "table", "status").out, r"\ASafe").string
 
     def test_a_first_copy_and_a_new_mirror(self):
         cluster = self.start_cluster("tebo", "jambi")

@@ -14,6 +14,8 @@ from attachments_case import FILES, AttachmentsCase
 from cluster import main, wait_for
 from notify_case import NotifyCase, Webhook, webhook_to
 from pg_case import DATABASE
+from small_office import capture_database
+from waits import wait_safe
 
 
 @contextlib.contextmanager
@@ -33,9 +35,6 @@ def still_written(file):
 
 
 class QuietTest(AttachmentsCase, NotifyCase):
-    def wait_safe(self):
-        wait_for("the log to be safe", lambda: self.cluster.status()["safe"], 90)
-
     def said(self, kind, name):
         return [one for one in self.cluster.status()[kind] if one["id"] == name]
 
@@ -57,7 +56,7 @@ class QuietTest(AttachmentsCase, NotifyCase):
             self.upload(number, f"{number}.pdf")
             self.attach(number, number)
         self.use_mapping(self.shipped + FILES)
-        self.wait_safe()
+        wait_safe(self.cluster.status, 90)
         wait_for("the note about the vendor's file", lambda: self.said("notes", "loose-documents"), 60)
         chat = self.start_chat(self.cluster)
         self.assertRegex(chat.received[0], "(?s)all is well.*Note: tebo: at least 33 % of the documents belong to no")
@@ -67,7 +66,7 @@ class QuietTest(AttachmentsCase, NotifyCase):
             file.write(b"the beginning")
             content = self.announce(3, "3.pdf")
             self.attach(3, 3)
-            self.wait_states(["complete", "complete", "arriving"])
+            self.wait_packages(["complete", "complete", "arriving"])
             self.cluster.ctl("check")
             self.assertIn("1 file is on its way", self.text(3))
             self.assertNotIn("ask the committee", self.text(3))
@@ -76,14 +75,14 @@ class QuietTest(AttachmentsCase, NotifyCase):
             self.assertEqual(then["state"], "incomplete")
             file.seek(0)
             file.write(content)
-        self.wait_states(["complete"] * 3)
+        self.wait_packages(["complete"] * 3)
 
         os.unlink(os.path.join(self.uploads, "1.pdf"))
-        self.wait_states(["incomplete", "complete", "complete"])
+        self.wait_packages(["incomplete", "complete", "complete"])
         self.assertEqual(self.cluster.ctl_json("acknowledge", "tebo", "--reason", "seen")["acknowledged"], [])
         self.assertEqual(self.cluster.try_ctl("acknowledge", "tebo", "--id", "no-such", "--reason", "x").code, 1)
         self.accept("packages-incomplete", "lost in 2019")
-        self.wait_safe()
+        wait_safe(self.cluster.status, 90)
         self.assertRegex(self.said("notes", "packages-incomplete")[0]["text"], "paket/1; accepted by .+: lost in 2019")
         self.assertEqual(self.show(1)["state"], "incomplete")
         for node in self.cluster:
@@ -91,12 +90,12 @@ class QuietTest(AttachmentsCase, NotifyCase):
             node.start()
         restarted = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() + 1))
         wait_for("the captures to be back", lambda: (self.cluster.status()["safe_until"] or "") > restarted, 90, 1)
-        self.wait_safe()
+        wait_safe(self.cluster.status, 90)
         self.notify(minutes=20)
 
         for number, states in ((2, ["incomplete"] * 2 + ["complete"]), (3, ["incomplete"] * 3)):
             os.unlink(os.path.join(self.uploads, f"{number}.pdf"))
-            self.wait_states(states)
+            self.wait_packages(states)
             for minutes in (1, 16, 16):
                 self.notify(minutes=minutes)
             self.assertEqual(len(chat.received), number, chat.received)
@@ -105,12 +104,12 @@ class QuietTest(AttachmentsCase, NotifyCase):
     def test_an_accepted_table_does_not_hold_the_moment_back(self):
         self.open_office(1)
         self.use_mapping(self.shipped + FILES)
-        self.wait_safe()
+        wait_safe(self.cluster.status, 90)
         self.server.admin.sql(DATABASE, "CREATE TABLE orang_lain (id int PRIMARY KEY)")
         wait_for("the alarm at both sites", lambda: any(
             len(alarm["nodes"]) == 2 for alarm in self.said("alarms", "tables-not-captured")), 60)
         self.accept("tables-not-captured", "a cache")
-        self.wait_safe()
+        wait_safe(self.cluster.status, 90)
         stood = self.cluster.status()["safe_until"]
         accepted = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime())
         wait_for("the moment to go on", lambda: self.cluster.status()["safe_until"] > max(stood, accepted), 90)
@@ -120,7 +119,7 @@ class QuietTest(AttachmentsCase, NotifyCase):
         cluster.append("item", "data")
         chat = self.start_chat(cluster)
         for node in cluster:
-            wait_for("the log to be safe", lambda: cluster.status()["safe"])
+            wait_safe(cluster.status)
             node.terminate()
             self.notify(minutes=1)
             node.start()
@@ -136,12 +135,7 @@ class QuietTest(AttachmentsCase, NotifyCase):
         self.assertIn("kembarctl failover --to jambi --without tebo", chat.received[1])
 
     def test_audits_come_although_the_agent_restarts(self):
-        server = self.start_server()
-        server.create_database(DATABASE)
-        server.sql(DATABASE, "CREATE TABLE t (id int PRIMARY KEY)")
-        cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(cluster, server, mapping="", audit_every_s="12")
-        self.wait_captured(agent)
+        server, cluster, agent = capture_database(self, "CREATE TABLE t (id int PRIMARY KEY)", audit_every_s="12")
 
         def audited():
             if any(item.startswith("audit/") for item in agent.tail.update().latest):

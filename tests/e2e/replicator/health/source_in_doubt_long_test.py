@@ -11,9 +11,10 @@ import time
 
 from chaos_faults import FAKETIME
 from cluster import main, wait_for
-from doubt_case import ALARM, DoubtCase, seconds_of
+from doubt_case import ALARM, DoubtCase
 from notify_case import NotifyCase, Webhook, webhook_to
 from takeover_case import TakeoverCase
+from waits import seconds_of, wait_alarm, wait_recovery_point, wait_reports
 
 PAST_THE_ALARM_S = 40
 
@@ -22,19 +23,19 @@ class DoubtTest(DoubtCase, NotifyCase):
     def test_spse_leaves_the_folder(self):
         self.open_with_bids()
         first = self.bid(4, 1, file=False)
-        self.wait_states(["incomplete", "complete", "complete"])
+        self.wait_packages(["incomplete", "complete", "complete"])
         for node in self.cluster:
             self.cluster.ctl("acknowledge", node.name, "--id", "packages-incomplete", "--reason", "one lost file")
-        self.wait_safe_now()
+        self.wait_safe_without_doubt()
         for number in (5, 6):
             self.bid(number, 2, file=False)
         self.wait_doubt("documents/uji", first, time.time())
-        self.wait_states(["incomplete", "incomplete", "complete"])
+        self.wait_packages(["incomplete", "incomplete", "complete"])
         self.assertEqual(self.cluster.try_ctl("acknowledge", "tebo", "--id", ALARM, "--reason", "x").code, 1)
         for node in self.cluster:
             self.cluster.ctl("acknowledge", node.name, "--id", "packages-incomplete", "--reason", "two more")
         self.save("catatan.txt")
-        self.wait_reports()
+        wait_reports(self.cluster, 2, seconds=90)
         self.assertTrue(self.said("alarms", ALARM))
         self.assertLess(self.recovery_point(), first)
         self.assertIn("or to work somewhere else", self.cluster["jambi"].get("/?lang=en")[1])
@@ -42,8 +43,8 @@ class DoubtTest(DoubtCase, NotifyCase):
         for number in (4, 5, 6):
             self.save(f"2026/08/{number}.pdf", self.sent[f"2026/08/{number}.pdf"])
         wait_for("the alarm to end", lambda: not self.said("alarms", ALARM), 60)
-        self.wait_states(["complete"] * 3)
-        self.wait_safe_now()
+        self.wait_packages(["complete"] * 3)
+        self.wait_safe_without_doubt()
 
     def test_other_work_in_the_uploads_raises_nothing(self):
         self.open_with_bids(9)
@@ -53,11 +54,11 @@ class DoubtTest(DoubtCase, NotifyCase):
             self.save(f"2026/08/rekap-2026-08-{number:02}.pdf")
         for number in (1, 2, 3):
             os.unlink(f"{self.uploads}/2026/08/{number}.pdf")
-        self.wait_states(["incomplete"] * 3 + ["complete"] * 6)
+        self.wait_packages(["incomplete"] * 3 + ["complete"] * 6)
         for number in (1, 2, 3):
             self.save(f"2026/08/{number}.pdf", self.sent[f"2026/08/{number}.pdf"])
-        self.wait_states(["complete"] * 9)
-        self.wait_safe_now(PAST_THE_ALARM_S)
+        self.wait_packages(["complete"] * 9)
+        self.wait_safe_without_doubt(PAST_THE_ALARM_S)
         self.assertEqual(self.said("notes", "files-without-rows"), [])
 
         # A migration changes the paths row by row, and moves the files much later.
@@ -68,15 +69,15 @@ class DoubtTest(DoubtCase, NotifyCase):
         wait_for("the recovery point to pass the migration", lambda: self.recovery_point() > due, 120, 1)
         self.assertEqual(self.said("alarms", ALARM), [])
         shutil.move(f"{self.uploads}/2026/08", f"{self.uploads}/2026/09")
-        self.wait_states(["complete"] * 9)
+        self.wait_packages(["complete"] * 9)
 
     def test_a_mapping_without_rules_for_files_gives_a_note(self):
         self.open_office(1)
         self.use_mapping(self.shipped)
-        self.wait_safe_now()
+        self.wait_safe_without_doubt()
         for number in (1, 2, 3):
             self.bid(number, 1, rows=False)
-        self.wait_safe_now(PAST_THE_ALARM_S)
+        self.wait_safe_without_doubt(PAST_THE_ALARM_S)
         self.assertTrue(self.said("notes", "files-without-rows"))
         self.sql("UPDATE paket SET pkt_nama = 'Jalan'")
         wait_for("the note to end", lambda: not self.said("notes", "files-without-rows"))
@@ -84,7 +85,7 @@ class DoubtTest(DoubtCase, NotifyCase):
     def test_four_silent_days(self):
         self.open_with_bids()
         self.bid(4, 1)
-        self.wait_safe_now()
+        self.wait_safe_without_doubt()
         wrote = [source["last_write"] for source in self.cluster.status()["sources"]]
         self.assertRegex(self.cluster.ctl("status").out, r"(?s)Database.*last write \d")
         self.assertRegex(self.cluster["jambi"].get("/?lang=en")[1], r"database: last write \d")
@@ -113,21 +114,14 @@ class TakeoverTest(TakeoverCase):
     """Here only its path assigns a file to a package."""
 
     def test_a_takeover_states_the_earlier_recovery_point(self):
-        def status():
-            return self.cluster.status()
-
-        def wait_safe_now():
-            now = time.time()
-            wait_for("the recovery point to advance", lambda: seconds_of(status()["safe_until"]) > now, 90, 0.5)
-
         for package in (11, 12, 13):
             self.tebo.upload(f"paket/{package}/penawaran.pdf", b"whole")
             self.tebo.server.sql("epns_prod", f"UPDATE paket SET nama = 'has a bid' WHERE id = {package}")
-        wait_safe_now()
+        wait_recovery_point(self.cluster.status, time.time(), 90, 0.5)
         first = time.time()
         for package in (21, 22, 23):
             self.tebo.upload(f"paket/{package}/penawaran.pdf", b"its row is in another database")
-        wait_for("the alarm", lambda: ALARM in [alarm["id"] for alarm in status()["alarms"]], 90, 0.5)
+        wait_alarm(self.cluster.status, ALARM, seconds=90, poll_s=0.5)
         for node in self.cluster:
             wait_for("the count", lambda node=node: node.labelled("kembar_log_packages", state="incomplete") == 3)
             self.assertEqual([one["package"] for one in self.cluster.packages(node.name)
@@ -139,8 +133,8 @@ class TakeoverTest(TakeoverCase):
         self.assertTrue(0 < seconds_of(json.loads(done.out)["safe_until"]) < first)
         self.assertLess(seconds_of(json.loads(done.out)["recovery"]["rows_until"]), first)
         self.start_agent_of(self.jambi)
-        wait_safe_now()
-        self.assertNotIn(ALARM, [alarm["id"] for alarm in status()["alarms"]])
+        wait_recovery_point(self.cluster.status, time.time(), 90, 0.5)
+        self.assertNotIn(ALARM, [alarm["id"] for alarm in self.cluster.status()["alarms"]])
 
 
 if __name__ == "__main__":

@@ -28,10 +28,10 @@ class SteadyCommitsTest(DoubtCase):
         for first in (1_000, 100_000):
             self.sql("INSERT INTO rekanan (rkn_id, rkn_nama) "
                      f"SELECT n, 'CV ' || n FROM generate_series({first}, {first + 20_000}) n")
-            self.wait_safe_now()
+            self.wait_safe_without_doubt()
         self.assertIsNone(visitors.poll())
         self.assertEqual(Path(self.agent.log_path).read_text().count("the end of the log has changed"), 0)
-        self.wait_states(["complete"] * 3)
+        self.wait_packages(["complete"] * 3)
         self.cluster.ctl("verify")
 
 

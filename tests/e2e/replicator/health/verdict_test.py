@@ -10,31 +10,22 @@ import time
 from cluster import Agent, main, wait_for
 from documents_case import DocumentsCase, read
 from pg_case import DATABASE, CaptureTest
+from waits import seconds_of, wait_alarm, wait_reports, wait_status
 
 
 def moment(cluster):
     """`safe_until` in seconds; 0 if there is none."""
-    until = cluster.status()["safe_until"]
-    return datetime.datetime.fromisoformat(until).timestamp() if until else 0
+    return seconds_of(cluster.status()["safe_until"])
 
 
 def wait_verdict(cluster, safe):
-    status = wait_for(f"safe to be {safe}", lambda: (lambda seen: seen["safe"] == safe and seen)(cluster.status()))
+    status = wait_status(cluster.status, f"safe to be {safe}", lambda seen: seen["safe"] == safe)
     return {one["name"]: one["ok"] for one in status["evidence"]}
 
 
 def wait_unsafe(cluster, evidence):
     """Waits until the log is not safe, and this evidence is a reason."""
     wait_for(f"{evidence} to fail", lambda: wait_verdict(cluster, False).get(evidence) is False)
-
-
-def wait_reports(cluster, source, count):
-    """Waits until the agent has reported so many times more."""
-    for _ in range(count):
-        def newest():
-            return next(one["last_index"] for one in cluster.status()["sources"] if one["source"] == source)
-        before = newest()
-        wait_for("a report", lambda before=before: newest() > before)
 
 
 class DocumentsVerdict(DocumentsCase):
@@ -50,7 +41,7 @@ class DocumentsVerdict(DocumentsCase):
         with open(os.path.join(self.uploads, "paket/1/b.pdf"), "wb", buffering=0) as upload:
             upload.write(b"half")
             begun = time.time()
-            wait_reports(cluster, "documents/uji", 2)
+            wait_reports(cluster, 2, "documents/uji")
             self.assertLess(moment(cluster), begun)
             upload.write(b" and the rest")
         wait_for("the moment to pass the upload", lambda: moment(cluster) > begun + 1)
@@ -103,7 +94,7 @@ class DatabaseVerdict(CaptureTest):
         server.sql(DATABASE, "BEGIN; INSERT INTO paket VALUES (9); PREPARE TRANSACTION 'lama'")  # it delays the copy
         server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY); INSERT INTO baru VALUES (1)")
         created = time.time()
-        wait_reports(cluster, "postgres/epns", 3)
+        wait_reports(cluster, 3, "postgres/epns")
         self.assertLess(moment(cluster), created)
         server.sql(DATABASE, "COMMIT PREPARED 'lama'")
         wait_for("the moment to pass the new table", lambda: moment(cluster) > created, 60)
@@ -113,7 +104,7 @@ class DatabaseVerdict(CaptureTest):
         cluster["jambi"].kill9()
         server.sql(DATABASE, "INSERT INTO paket VALUES (2);"
                              "SELECT pg_logical_emit_message(false, 'uji', repeat('x', 10 * 1048576))")
-        wait_for("the alarm about WAL", lambda: "wal-kept" in [alarm["id"] for alarm in cluster.status()["alarms"]], 60)
+        wait_alarm(cluster.status, "wal-kept")
 
 
 if __name__ == "__main__":

@@ -48,9 +48,9 @@ class GoVerifierTest(ProofCase):
 
     def check_now(self, *options):
         """Returns the proof, and what Go has read in it."""
-        proof = self.prove("test/1", *options)
+        proof = self.proofs.prove("test/1", *options)
         seen = self.accepted("proof", read(proof))
-        ours = self.verified(proof)
+        ours = self.proofs.verified(proof)
         self.assertEqual(seen["records"], [version["index"] for version in ours["items"][0]["versions"]])
         self.assertEqual(len(seen["records"]), len(self.bids))
         self.assertEqual([(one["size"], base64.b64decode(one["root"]).hex()) for one in seen["checkpoints"]],
@@ -85,7 +85,7 @@ class GoVerifierTest(ProofCase):
 
         cluster["tebo"].kill9()
         cluster.failover("jambi", "tebo")
-        self.accepted("proof", read(self.prove("test/1")))
+        self.accepted("proof", read(self.proofs.prove("test/1")))
         cluster["tebo"].start()
         cluster.wait_level()
         self.add_bid()
@@ -93,7 +93,7 @@ class GoVerifierTest(ProofCase):
             self.assertEqual(self.check_now("--at", site)[1]["checkpoints"][-1]["signer"], "jambi.go.id/jambi")
         for old in (first, proof, rotated):
             self.accepted("proof", old)
-            self.verified(self.path("old.proof", old))
+            self.proofs.verified(self.path("old.proof", old))
 
     def ask_tree(self, size, indices=(), old_sizes=()):
         tls = ssl.create_default_context(cafile=self.path("authorities.pem"))
@@ -139,19 +139,19 @@ class GoVerifierTest(ProofCase):
 class NoProofTest(ProofCase, RotCase):
     def test_a_gap_costs_only_the_proofs_that_need_it(self):
         self.start_office(records=12, scrub_every_s=604_800)
-        self.prove("tender/11")
+        self.proofs.prove("tender/11")
         for node in self.cluster:
             self.assertEqual(node.terminate(), 0)
             flip_where(node, "*.sst", self.payloads["tender/5"])
         self.cluster.start()
         self.cluster.wait_level()
-        self.assert_one_line_error(self.try_prove("tender/5"), "index")
-        self.wait_alarm(self.tebo, "data-damaged")
+        self.assert_one_line_error(self.proofs.try_prove("tender/5"), "index")
+        self.wait_own_alarm(self.tebo, "data-damaged")
         proven = []
         for package, payload in self.payloads.items():
-            done = self.try_prove(package)
+            done = self.proofs.try_prove(package)
             if done.code == 0:
-                self.assertTrue(self.has(self.path("paket.proof"), payload))
+                self.assertTrue(self.proofs.has(self.path("paket.proof"), payload))
                 proven.append(package)
             else:
                 self.assert_one_line_error(done, "index", "A disk with errors")
@@ -170,20 +170,20 @@ class NoProofTest(ProofCase, RotCase):
             return "tebo.go.id/jambi" in note and int(note.split("\n")[1]) >= last
 
         wait_for("both sites to sign", cosigned)
-        self.assert_one_line_error(self.try_prove("test/1", "--timeout", "3"), "another institution")
+        self.assert_one_line_error(self.proofs.try_prove("test/1", "--timeout", "3"), "another institution")
 
     def test_old_nodes_prove_nothing_until_they_are_upgraded(self):
         with using(programs_of("b027521b")):
             self.cluster = self.start_cluster("tebo", "jambi")
             self.assertEqual(self.cluster.append("harga", "900").code, 0)
-        self.assert_one_line_error(self.try_prove("test/1"), "tebo is too old", "upgrade")
+        self.assert_one_line_error(self.proofs.try_prove("test/1"), "tebo is too old", "upgrade")
         for node, words in zip(self.cluster, ("two institutions have not signed", None)):
             self.assertEqual(node.terminate(), 0)
             node.start()
             self.cluster.wait_level()
             if words:
-                self.assert_one_line_error(self.try_prove("test/1", "--timeout", "3"), words)
-        self.assertTrue(self.has(self.prove("test/1"), b"900"))
+                self.assert_one_line_error(self.proofs.try_prove("test/1", "--timeout", "3"), words)
+        self.assertTrue(self.proofs.has(self.proofs.prove("test/1"), b"900"))
 
 
 if __name__ == "__main__":

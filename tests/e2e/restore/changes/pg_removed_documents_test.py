@@ -18,10 +18,6 @@ class RemovedDocuments(AttachmentsCase):
         words = shlex.split(command.partition("kembarctl ")[2])
         return self.cluster.ctl("--yes", *(values.get(word, word) for word in words), *more)
 
-    def settle(self):
-        self.wait_captured(self.agent)
-        self.identical(self.cluster)
-
     def documents(self, package):
         return sorted(one["item"].removeprefix("document/") for one in self.show(package)["items"] if "flaw" in one)
 
@@ -48,7 +44,7 @@ class RemovedDocuments(AttachmentsCase):
             os.remove(f"{self.uploads}/{number}.pdf")
         for number in (7, 99):
             os.rename(f"{self.uploads}/{number}.pdf", f"{self.uploads}/{number}.baru")
-        self.settle()
+        self.wait_rows_and_files()
 
     def test_each_way_to_lose_a_document(self):
         self.open_office(7)
@@ -58,9 +54,9 @@ class RemovedDocuments(AttachmentsCase):
         self.upload(2, "teknis.pdf", version=2)
         self.upload(99, "99.pdf")
         self.use_mapping(self.shipped + FILES)
-        self.settle()
+        self.wait_rows_and_files()
         self.edit()
-        self.wait_states(["complete"] * 7)
+        self.wait_packages(["complete"] * 7)
         self.assertEqual([len(self.changes("--package", f"paket/{n}")) for n in (1, 2, 3)], [1, 1, 2])
         self.assertEqual(self.show(7)["removed_documents"], [])
         self.assertRegex(self.text(2), r"^Complete\b.* 2.pdf was removed at .* kembarctl change undo \d+ ")
@@ -79,7 +75,7 @@ class RemovedDocuments(AttachmentsCase):
                 self.assertNotRegex(done.err + done.out, "incomplete|Not everything comes back")
             self.assertEqual(read(f"{self.uploads}/{number}.pdf"), self.sent[f"{number}.pdf"])
         assert_keys_kept("package show with a removed document", "package show", {"removed_documents": [removed]})
-        self.settle()
+        self.wait_rows_and_files()
         self.assertEqual([self.documents(number) for number in range(1, 7)],
                          [["1.pdf"], ["2.pdf", "teknis.pdf"], ["3.pdf"], ["4.pdf"], ["5.pdf"], ["60.pdf"]])
         self.assertEqual(self.show(1)["removed_documents"], [])

@@ -18,16 +18,12 @@ class SharedChange(AttachmentsCase):
         words = shlex.split(re.sub(" --dsn DSN --dir DIR", "", command.partition("kembarctl ")[2]))
         return self.cluster.ctl("--yes", *words, "--dsn", self.server.dsn(DATABASE, user="epns"), "--dir", self.uploads)
 
-    def settle(self):
-        self.wait_captured(self.agent)
-        self.identical(self.cluster)
-
     def change(self, sql, *files):
         """Returns its number."""
         self.sql(f"BEGIN; {sql}; COMMIT")
         for number in files:
             os.remove(f"{self.uploads}/{number}.pdf")
-        self.settle()
+        self.wait_rows_and_files()
         return max(one["index"] for one in self.cluster.ctl_json("change", "list", "--top", 100)["changes"])
 
     def withdraw(self, *numbers):
@@ -39,7 +35,7 @@ class SharedChange(AttachmentsCase):
         return [(one["index"], one["has_all"]) for one in self.show(package)["deleted"]["shared_changes"]]
 
     def undos_in_status(self, incomplete):
-        self.wait_states(["incomplete" if number in incomplete else "complete" for number in range(1, 10)])
+        self.wait_packages(["incomplete" if number in incomplete else "complete" for number in range(1, 10)])
 
         def steps():
             status = self.cluster.try_ctl("--output", "json", "status").json()
@@ -49,7 +45,7 @@ class SharedChange(AttachmentsCase):
         return [step["command"] for step in wait_for("the alarm", steps, 90) if "change undo" in str(step["command"])]
 
     def assert_back(self, *numbers):
-        self.settle()
+        self.wait_rows_and_files()
         for number in numbers:
             self.assertEqual(read(f"{self.uploads}/{number}.pdf"), self.sent[f"{number}.pdf"])
             self.assertEqual((self.show(number)["state"], self.show(number)["deleted"]), ("complete", None))
@@ -60,7 +56,7 @@ class SharedChange(AttachmentsCase):
             self.upload(number, f"{number}.pdf")
             self.attach(number, number)
         self.use_mapping(self.shipped + FILES)
-        self.settle()
+        self.wait_rows_and_files()
         self.check_deleted_bids()
         self.check_deleted_documents()
         self.assertEqual(self.sql("SELECT count(*) FROM dok_penawaran WHERE psr_id = 4"), "0")

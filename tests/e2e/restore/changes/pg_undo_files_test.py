@@ -23,8 +23,7 @@ class UndoFiles(AttachmentsCase):
             self.attach(number, number)
         self.upload(99, "other.pdf")  # the agent takes an empty folder for a missing disk
         self.use_mapping(self.shipped + FILES)
-        self.wait_captured(self.agent)
-        self.identical(self.cluster)
+        self.wait_rows_and_files()
 
     def delete(self, sql, *files):
         """The application deletes the files first. Returns the number of the change."""
@@ -51,8 +50,7 @@ class UndoFiles(AttachmentsCase):
         own = self.sent["3/bid 3.pdf"]
         self.upload(30, "3/bid 3.pdf")
         self.upload(4, "4/other.pdf", version=2)
-        self.wait_captured(self.agent)
-        self.identical(self.cluster)
+        self.wait_rows_and_files()
         before = self.files()
         planned = self.undo(slip, "--dir", self.uploads, "--dry-run")
         self.assertEqual(self.files(), before)
@@ -92,8 +90,7 @@ class UndoFiles(AttachmentsCase):
             self.sent[path] = self.content(50)
             self.write(path, self.sent[path])
         self.use_mapping(self.shipped + MAPPING + PHOTOS)
-        self.wait_captured(self.agent)
-        self.identical(self.cluster)
+        self.wait_rows_and_files()
         slip = self.delete("DELETE FROM foto; DELETE FROM peserta WHERE psr_id = 1;"
                            "DELETE FROM lelang_seleksi WHERE lls_id = 1; DELETE FROM paket WHERE pkt_id = 1")
         for path in ("foto/1", "foto/10", "paket/1/a", "paket/2/a"):

@@ -59,15 +59,15 @@ class Mistake(Scenario):
         office, app = self.office, self.app
         office.protect()
         self.work(app.holders, "send_again")
-        office.wait_recorded(app)
+        office.wait_edits_recorded(app)
         bid, before = self.random.choice([one for one in app.holders if one.package]), app.shown()
         mistake = self.random.choice([*LOSING_EDITS, "save_form"])
         self.edit(mistake, bid)
-        office.wait_recorded(app)
+        office.wait_edits_recorded(app)
         after = app.shown()
         self.work([one for one in app.holders if one.package != bid.package], "send_again")
         app.upload(bid.package, 1)
-        office.wait_recorded(app)
+        office.wait_edits_recorded(app)
         # An undo refuses a transaction that has replaced rows by different ones. Then only the files can return.
         files_only = mistake == "replace_attachment"
         expected = app.shown() if files_only else app.shown() + before - after
@@ -120,21 +120,21 @@ class Attack(Scenario):
         """Returns the files that the ransomware has created."""
         office, app = self.office, self.app
         self.work(app.holders[:-1], *edits)
-        office.wait_recorded(app)
+        office.wait_edits_recorded(app)
         self.before_attack = {*app.paths(), *app.unnamed}
         first = [one.paths[0] for one in self.random.sample(app.holders, self.random.randint(0, 4))]
         first += self.random.sample(app.unnamed, self.random.randint(0, len(app.unnamed)))
         created = self.encrypt(first)
-        office.wait_recorded(app)
+        office.wait_edits_recorded(app)
         time.sleep(PAUSE_S if first else 0)
         created += self.encrypt(self.random.sample([path for path in app.paths() if path not in first], BURST))
         office.wait("the incident", office.last_good)
         (app.folder / "2026/README.txt").write_text("pay")
         self.work([one for one in app.holders if len(one.paths) < 10], *edits)
         later = [path for package in (self.random.choice(PACKAGES), None) for path in app.upload(package, 2).paths]
-        office.wait_recorded(app, deletions=False)
+        office.wait_edits_recorded(app, deletions=False)
         created += self.encrypt(self.random.sample(later, self.random.randint(0, 2)))
-        office.wait_recorded(app, deletions=False)
+        office.wait_edits_recorded(app, deletions=False)
         return [*created, "2026/README.txt"]
 
     def encrypt_before_it_is_read(self):
@@ -143,7 +143,7 @@ class Attack(Scenario):
         paths = self.app.upload(self.random.choice([PACKAGES[1], None]), 1).paths
         self.encrypt(paths)
         self.office.agent.resume()
-        self.office.wait_recorded(self.app, deletions=False)
+        self.office.wait_edits_recorded(self.app, deletions=False)
         return paths[0]
 
     def run(self):

@@ -4,17 +4,18 @@
 # Subjects: agent/postgres restore/changes
 """A table that is reloaded from a dump loses its newest rows. Every command says so, and leads back to them."""
 from cluster import main
-from reload_case import ADD_KEY, ReloadCase
+from pg_case import PgTest
+from reloaded_office import ADD_KEY, ReloadedOffice
 
 
-class Reload(ReloadCase):
+class Reload(PgTest):
     def test_a_table_comes_back_without_its_key(self):
-        self.open_reloads()
-        self.dump_and_bid()
-        self.pg_restore("--clean")
-        self.assert_found("package show")
-        self.sql(ADD_KEY)
-        self.assert_silent()
+        office = ReloadedOffice(self)
+        office.dump_and_bid()
+        office.pg_restore("--clean")
+        office.assert_found("package show")
+        office.sql(ADD_KEY)
+        office.assert_silent()
 
 
 if __name__ == "__main__":

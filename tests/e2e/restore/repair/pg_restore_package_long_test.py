@@ -40,8 +40,7 @@ class DeletedPackage(AttachmentsCase):
         self.recorded()
 
     def recorded(self):
-        self.wait_captured(self.agent)
-        self.identical(self.cluster)
+        self.wait_rows_and_files()
         return str(self.cluster.status()["commit_index"])
 
     def state(self):

@@ -35,7 +35,7 @@ class RestorePackageTest(AttachmentsCase):
         # The mapping does not name the payments. They hang on the package only by their foreign key.
         self.use_mapping(read(os.path.join(SOURCE, "deploy/config/spse-mapping.toml")).decode()
                          + FILES)
-        self.wait_states(["complete"] * 3)
+        self.wait_packages(["complete"] * 3)
         wait_for("the log to have the folder's mode", lambda: any(
             record["item"].endswith("/2026/1") and "0700" in record.get("payload", "")
             for record in self.cluster.records()), 60)
@@ -53,10 +53,6 @@ class RestorePackageTest(AttachmentsCase):
     def restore(self, *words):
         return self.cluster.try_ctl("restore", "package", *words, "--dsn", self.dsn, "--dir", self.uploads)
 
-    def wait_recorded(self):
-        self.wait_captured(self.agent)
-        self.identical(self.cluster)
-
     def remove_file(self, path):
         os.remove(os.path.join(self.uploads, path))
 
@@ -71,13 +67,13 @@ class RestorePackageTest(AttachmentsCase):
         self.sql("INSERT INTO lelang_seleksi (lls_id, pkt_id, lls_versi_lelang) VALUES (10074391000, 1, 2)")
         self.sql("INSERT INTO peserta (psr_id, lls_id, rkn_id) VALUES (9, 1, 2)")
         self.sql("DELETE FROM peserta WHERE psr_id = 9")  # he has withdrawn, and must not come back
-        self.wait_recorded()
+        self.wait_rows_and_files()
         before = self.state()
         shutil.rmtree(os.path.join(self.uploads, "2026/1"))
         self.sql("DELETE FROM content WHERE ctn_id_content = 1")
         self.wait_captured(self.agent)
         self.sql("DELETE FROM paket WHERE pkt_id = 1")
-        self.wait_recorded()
+        self.wait_rows_and_files()
         deleted = self.state()
 
         for word in ("Paket 1", "10074391000"):
@@ -103,8 +99,8 @@ class RestorePackageTest(AttachmentsCase):
         self.assertIn("Restored: ", self.cluster.ctl(*[{"DSN": self.dsn, "DIR": self.uploads}.get(word, word)
                                                        for word in words]).out)
         self.assertEqual(self.state(), before)
-        self.wait_states(["complete"] * 3)
-        self.wait_recorded()
+        self.wait_packages(["complete"] * 3)
+        self.wait_rows_and_files()
         self.cluster.ctl("compare", "postgres", "--dsn", self.dsn)
         self.assertIn("Nothing was restored", self.restore("1").out)
         self.assertEqual(self.state(), before)
@@ -114,25 +110,25 @@ class RestorePackageTest(AttachmentsCase):
         for restore in (["package", "2", "--dsn", self.dsn, "--dir", self.uploads],
                         ["documents", "--to", self.uploads, "--path", os.path.join(self.uploads, path)]):
             self.remove_file(path)
-            self.wait_states(["complete", "incomplete", "complete"])
+            self.wait_packages(["complete", "incomplete", "complete"])
             told = self.text(2)
             self.assertRegex(told, rf"(?s)was deleted at .*: {path}\..*Next: .*kembarctl restore package paket/2")
             self.assertNotIn("upload", told)
             self.cluster.ctl("restore", *restore)
             self.assertEqual(self.state(), before)
-            self.wait_states(["complete"] * 3)
+            self.wait_packages(["complete"] * 3)
         target, report = self.restore_documents(self.cluster, "--path", "2026/3")
         self.assertEqual((report["files"], len(snapshot(target))), (2, 2))
         self.assert_one_line_error(self.cluster.try_ctl("restore", "documents", "--to", target, "--path", "2026/3/h"),
                                    "has no file 2026/3/h")
 
     def check_newer_data_stays(self):
-        self.wait_recorded()
+        self.wait_rows_and_files()
         before, moment = self.state(), str(self.cluster.status()["commit_index"])
         self.sql("UPDATE paket SET pkt_nama = 'Baru' WHERE pkt_id = 3; DELETE FROM peserta WHERE psr_id = 3")
         self.write("2026/3/harga.rhs", b"newer")
         self.remove_file("2026/3/surat teknis.pdf")
-        self.wait_recorded()
+        self.wait_rows_and_files()
         changed = self.state()
         refused = self.restore("3", "--as-of", moment, "--yes")
         self.assertEqual(refused.code, 1, str(refused))
@@ -147,18 +143,18 @@ class RestorePackageTest(AttachmentsCase):
         wait_for("the package to be whole again", lambda: self.show(3)["deleted"] is None)
 
     def check_a_row_of_another_package_is_named(self):
-        self.wait_recorded()
+        self.wait_rows_and_files()
         words = ["3", "--as-of", str(self.cluster.status()["commit_index"]), "--overwrite"]
         offer = [*words, "--dry-run", "--output", "json"]
         self.assertEqual(len(self.restore(*offer).json()["replaced_files"]), 1)
         self.assertNotIn("lacks nothing", self.restore(*words, "--dry-run").out)
         self.sql("UPDATE peserta SET lls_id = 2, rkn_id = 2 WHERE psr_id = 3")
-        self.wait_recorded()
+        self.wait_rows_and_files()
         self.assertEqual(self.restore(*offer).json()["replaced_files"], [])
         self.assertRegex(self.restore(*words[:-1]).out, r"(?s)CHANGED ROW.*paket/2 +public\.peserta +3")
         for more in (["--dry-run"], []):
             self.assertRegex(self.restore(*words, *more).out, r"(?s)other packages.*paket/2 +public\.peserta +3")
-        self.wait_recorded()
+        self.wait_rows_and_files()
         # The row has taken its replaced file to the other package and back.
         for package, paths in (("2", []), ("3", ["2026/3/harga.rhs"])):
             offered = self.restore(package, "--dry-run", "--output", "json").json()["replaced_files"]
@@ -179,7 +175,7 @@ class RestorePackageTest(AttachmentsCase):
 
         wait_for("the new tables", lambda: {f"row/public.{table}" for table in tables} <= {
             record["item"].rsplit("/", 1)[0] for record in self.cluster.records()}, 60)
-        self.wait_recorded()
+        self.wait_rows_and_files()
         moment = str(self.cluster.status()["commit_index"])
         self.sql("DELETE FROM peserta WHERE psr_id = 72")
         self.cluster.ctl("restore", "postgres", "--dsn", self.dsn, "--table", "public.peserta", "--as-of", moment)
@@ -189,7 +185,7 @@ class RestorePackageTest(AttachmentsCase):
         self.sql("DELETE FROM pengamat WHERE paket = 2")
         self.sql("BEGIN; DELETE FROM riwayat WHERE paket = 2; DELETE FROM peserta WHERE lls_id = 2;"
                  "DELETE FROM paket WHERE pkt_id = 2; COMMIT")
-        self.wait_recorded()
+        self.wait_rows_and_files()
         self.assertEqual([one["package"] for one in self.cluster.ctl_json("package", "list", "--state", "deleted")],
                          ["paket/2"])
         self.assertEqual(self.restore("2", "--dry-run", "--output", "json").json()["left_tables"],
@@ -197,7 +193,7 @@ class RestorePackageTest(AttachmentsCase):
         told = self.restore("2").out
         self.assertRegex(told, r"(?s)Restored: .*are not restored.*public\.riwayat +2")
         self.assertEqual(counts(), [2, 1, 0, 0])
-        self.wait_recorded()
+        self.wait_rows_and_files()
         printed = shlex.split(told.splitlines()[-1])
         again = self.cluster.ctl(*[{"DSN": self.dsn, "DIR": self.uploads}.get(word, word)
                                    for word in printed[printed.index("restore"):]])

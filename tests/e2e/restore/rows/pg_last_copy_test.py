@@ -11,6 +11,7 @@ from cluster import main
 from interfaces import assert_keys_kept
 from pg_case import DATABASE, CaptureTest
 from reader_case import json_lines, read_export
+from small_office import capture_database
 
 SCHEMA = """CREATE TABLE paket (id int PRIMARY KEY, nama text);
 CREATE TABLE tawar (id int PRIMARY KEY, paket int REFERENCES paket, isi text);
@@ -35,12 +36,7 @@ class LastCopy(CaptureTest):
         rng = random.Random(39)
         versions = [{n: base64.b64encode(rng.randbytes(90)).decode() for n in range(1, BIDS + 1)} for _ in range(2)]
         versions[1] = {n: text for n, text in versions[1].items() if n > BIDS // 2}
-        self.server = self.start_server()
-        self.server.create_database(DATABASE)
-        self.server.sql(DATABASE, SCHEMA)
-        self.cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(self.cluster, self.server, mapping=self.path("mapping.toml", MAPPING))
-        self.wait_captured(agent)
+        self.server, self.cluster, agent = capture_database(self, SCHEMA, self.path("mapping.toml", MAPPING))
         for version in versions:
             rows = ",".join(f"({n}, {n % 100 + 1}, '{text}')" for n, text in version.items())
             self.server.sql(DATABASE, f"INSERT INTO tawar VALUES {rows}"
