@@ -141,8 +141,7 @@ Status ReadStreamFacts(Connection* connection, PostgresFacts* facts) {
   facts->slots_max = Number(settings["max_replication_slots"].value);
   facts->senders_max = Number(settings["max_wal_senders"].value);
   ASSIGN_OR_RETURN(std::vector<Slot> slots, ReadSlots(connection));
-  std::erase_if(slots, [&](const Slot& slot) { return SeemsOwn(slot, {facts->slots}); });
-  facts->slots_of_others = slots.size();
+  facts->slots_of_others = SlotsOfOthers(std::move(slots), {facts->slots}).size();
   ASSIGN_OR_RETURN(std::vector<Session> senders, ReadSessions(connection));
   std::erase_if(senders,
                 [&](const Session& one) { return !one.is_sender || one.role == facts->role; });

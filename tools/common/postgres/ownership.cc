@@ -71,6 +71,13 @@ bool SeemsOwn(const Session& session, const OwnNames& own) {
                              [&](const char* suffix) { return session.name.ends_with(suffix); });
 }
 
+std::vector<Slot> SlotsOfOthers(std::vector<Slot> slots, const OwnNames& own) {
+  std::erase_if(slots, [&](const Slot& slot) {
+    return slot.temporary ? SeemsOwn(slot, own) : IsOwn(slot, own);
+  });
+  return slots;
+}
+
 // Each statement finds the slot again. So it spares a new slot that has taken the name, and ends
 // only the session that holds the slot then. The server itself refuses to drop an active slot.
 Result<bool> DropSlot(Connection* connection, const Slot& slot, const OwnNames& own,

@@ -50,6 +50,9 @@ bool SeemsOwn(const Slot& slot, const OwnNames& own, bool beside_canary = false)
 // enough. If that is not known either, a suffix such as -watch is.
 bool SeemsOwn(const Session& session, const OwnNames& own);
 
+// The slots that an agent cannot count on getting. Any agent's snapshot soon frees its own.
+std::vector<Slot> SlotsOfOthers(std::vector<Slot> slots, const OwnNames& own);
+
 // What happens if a session holds the slot. The server needs some time to notice that one has
 // ended.
 struct SlotHolder {

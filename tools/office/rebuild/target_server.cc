@@ -15,6 +15,7 @@
 #include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/ownership.h"
 #include "tools/common/target/database.h"
+#include "tools/common/target/target_state_report.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/site_files.h"
 #include "tools/office/site/wal_use.h"
@@ -292,12 +293,21 @@ Status TargetServer::AdmitAgent(const std::string& database, client::Audience* a
   return plan.rights.empty() ? Status() : connection->Execute(absl::StrJoin(plan.rights, "; "));
 }
 
+bool TargetServer::IsNamedBy(const std::string& dsn) const {
+  auto named = postgres::KeywordsOf(postgres::PlaceOfDsn(dsn)),
+       own = postgres::KeywordsOf(admin_->where());
+  return named["port"] == own["port"] &&
+         (named["host"] == own["host"] ||
+          (common::IsLocalDsn(dsn) && common::IsLocalDsn(admin_->where())));
+}
+
 // The slots go before the names change, so a run that is interrupted finds them again.
 Status TargetServer::Rename(const std::string& database, const std::string& name,
                             const std::string& aside,
                             const std::optional<common::PostgresConfig>& agent) const {
   postgres::OwnNames own;
-  if (agent) own = {agent->slot, agent->application_name, postgres::KeywordsOf(agent->dsn)["user"]};
+  if (agent && IsNamedBy(agent->dsn))
+    own = {agent->slot, agent->application_name, postgres::KeywordsOf(agent->dsn)["user"]};
   // No database can be renamed while it has a sender. SPSE's sessions are the operator's to end.
   const auto must_end = [&](const postgres::Session& one) {
     return one.database == database ||
@@ -326,11 +336,14 @@ Status TargetServer::Rename(const std::string& database, const std::string& name
   return renamed.WithHint(Msg("stop SPSE on this server, and type the command again"));
 }
 
-Result<std::vector<Msg>> TargetServer::RemarksOnSlots(const std::string& aside) const {
+Result<std::vector<Msg>> TargetServer::RemarksOnSlots(const std::string& aside,
+                                                      const std::string& lost_name) const {
   ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(admin()));
   std::vector<Msg> remarks;
   for (const postgres::Slot& slot : slots) {
-    if (slot.database == aside && !slot.active() && SeemsOwn(slot, {}, /*beside_canary=*/true))
+    const bool is_aside =
+        !aside.empty() && slot.database == aside && SeemsOwn(slot, {}, /*beside_canary=*/true);
+    if (!slot.active() && (is_aside || slot.name == lost_name))
       remarks.push_back(WhatSlotKeeps({slot.name, slot.retained_bytes()}, admin_->where()));
   }
   return remarks;

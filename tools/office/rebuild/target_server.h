@@ -83,10 +83,14 @@ class TargetServer {
   // loses Kembar's replication slots. `agent` is what this server's agent.toml records.
   Status Rename(const std::string& database, const std::string& name, const std::string& aside,
                 const std::optional<common::PostgresConfig>& agent) const;
-  // Names the inactive slots that have stayed with that database, and that may be an agent's.
-  Result<std::vector<Msg>> RemarksOnSlots(const std::string& aside) const;
+  // Names the inactive slots that have stayed with that database, and that may be an agent's. So it
+  // does the slot `lost_name`, which agent.toml stops naming.
+  Result<std::vector<Msg>> RemarksOnSlots(const std::string& aside,
+                                          const std::string& lost_name) const;
 
  private:
+  // False also for another name of its host. A slot is then named, and not dropped.
+  bool IsNamedBy(const std::string& dsn) const;
   Status Reconnect();
   std::string DsnWith(const std::string& role, const std::string& password,
                       const std::string& database) const;

@@ -161,7 +161,7 @@ Result<std::string> NoteOfPlan(postgres::Connection* connection, const PostgresF
       connection->QueryValue("SELECT 1 WHERE to_regnamespace('kembar') IS NOT NULL OR "
                              "EXISTS (SELECT FROM pg_publication WHERE pubname = 'kembar')"));
   const bool had_agent =
-      objects || std::ranges::any_of(slots, [](const auto& one) { return SeemsOwn(one, {}); });
+      objects || std::ranges::any_of(slots, [](const auto& one) { return IsOwn(one, {}); });
   if (!role) {
     note.role = ProtectNote::Role::kMade;
   } else if (!had_agent && note == ProtectNote{.own_comment = note.own_comment}) {

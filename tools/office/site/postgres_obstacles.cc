@@ -275,7 +275,7 @@ class ObstacleSearch {
   Status FindUnusedSlots() {
     ASSIGN_OR_RETURN(const auto limit, postgres::ShowSetting(connection_, "max_replication_slots"));
     ASSIGN_OR_RETURN(std::vector<postgres::Slot> slots, postgres::ReadSlots(connection_));
-    std::erase_if(slots, [&](const postgres::Slot& slot) { return SeemsOwn(slot, own_); });
+    slots = SlotsOfOthers(std::move(slots), own_);
     std::vector<std::string> inactive;
     for (const postgres::Slot& slot : slots) {
       if (!slot.active()) inactive.push_back(slot.name);

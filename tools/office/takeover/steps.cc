@@ -363,8 +363,6 @@ Status TakeoverSteps::Configure(TakeoverOutcome* outcome) {
   if (unnamed) RETURN_IF_ERROR(NameDatabase());
   ASSIGN_OR_RETURN(const bool has_old, server.Has(journal_->aside));
   if (has_old) Remark(OldDatabaseRemark(*journal_));
-  ASSIGN_OR_RETURN(const std::vector<Msg> slots, server.RemarksOnSlots(journal_->aside));
-  for (const Msg& remark : slots) Remark(remark);
   RETURN_IF_ERROR(server.AdmitAgent(journal_->database, handle_.audience()));
   return WriteAgent();
 }
@@ -378,6 +376,26 @@ Status TakeoverSteps::NameDatabase() {
       NoteSetAside(handle_, preflight_->plan.database->source(), journal_->aside, &late_));
   return preflight_->server->Rename(journal_->built, journal_->database, journal_->aside,
                                     setting_.local.config.postgres);
+}
+
+// Only agent.toml makes a slot of another name Kembar's, so that name stays in the file. If another
+// database has the slot, the new agent could not create its own. If nobody reads it, it is named.
+Status TakeoverSteps::KeepSlotName(mapping::CarriedKeys* keys) {
+  const TargetServer& server = *preflight_->server;
+  std::string lost_name;
+  if (const auto& own = setting_.local.config.postgres;
+      own && !postgres::HasKembarPrefix(own->slot)) {
+    ASSIGN_OR_RETURN(const auto slot, postgres::FindSlot(server.admin(), own->slot));
+    if (slot && slot->database != journal_->database) {
+      lost_name = own->slot;
+    } else {
+      (*keys)["slot"] = Quoted(own->slot);
+    }
+  }
+  ASSIGN_OR_RETURN(const std::vector<Msg> remarks,
+                   server.RemarksOnSlots(journal_->aside, lost_name));
+  for (const Msg& remark : remarks) Remark(remark);
+  return {};
 }
 
 Status TakeoverSteps::WriteAgent() {
@@ -399,9 +417,7 @@ Status TakeoverSteps::WriteAgent() {
   if (const std::optional<restore::DatabaseCopy>& database = preflight_->plan.database) {
     mapping::CarriedKeys keys = database->office.keys;
     if (database->office.version == 0) keys["set_replica_identity"] = "true";
-    // Only agent.toml makes a slot of another name Kembar's, so that name must stay in the file.
-    if (const auto& own = before.config.postgres; own && !postgres::HasKembarPrefix(own->slot))
-      keys["slot"] = Quoted(own->slot);
+    RETURN_IF_ERROR(KeepSlotName(&keys));
     ASSIGN_OR_RETURN(const TargetServer::AgentLogin login,
                      preflight_->server->LogInAgent(journal_->database, before.dsn));
     if (!login.remark.empty()) Remark(login.remark);

@@ -59,6 +59,7 @@ class TakeoverSteps {
   Status Compare(TakeoverOutcome* outcome);
   Status Configure(TakeoverOutcome* outcome);
   Status MoveSources();
+  Status KeepSlotName(mapping::CarriedKeys* keys);
   Status WriteAgent();  // a part of Configure
   Status StartAgent();
   Status TrustSchema();
