@@ -104,7 +104,7 @@ Status NodeParts::MakeLinks() {
                       .access = access.get()};
   ASSIGN_OR_RETURN(options.known, store->Peers());
   options.remember = std::bind_front(&RocksStore::SavePeer, store.get());
-  // To each part, a peer counts as connected only if its release knows that part's messages.
+  // Each part sends a peer only the messages that the peer's release knows.
   options.on_link = [this](const std::string& peer, bool up) {
     const PeerView view = links->ViewOf(peer);
     const std::optional<Release> release = up ? view.release : std::nullopt;

@@ -93,8 +93,8 @@ Status PackWriter::WriteGroup(const std::string& log, const std::vector<Job*>& j
   return index_->failure();
 }
 
-// The index learns of the chunks only after they are durable, and Cover comes last. So whatever a
-// crash keeps from the index lies beyond the covered bytes, where PackRecovery finds it.
+// The index learns of the chunks only after they are durable, and Cover comes last. So a chunk that
+// the index loses in a crash lies beyond the covered bytes, where PackRecovery finds it.
 Status PackWriter::Append(const std::string& log, const std::vector<Job*>& jobs, OpenPack* open) {
   PackId pack{log, open->number};
   while (pack.number == 0 || (open->number == 0 && index_->FindPack(pack))) {

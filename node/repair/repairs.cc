@@ -130,8 +130,8 @@ void Repairs::Note(const Status& status) {
 // ---- Finding -----------------------------------------------------------------------------------
 
 // A reconciliation loop: each step starts from what is known now, so one that fails is simply tried
-// at the next turn. Damage is published and saved before the slow steps begin. The *evidence*,
-// which is the copies of damaged files, is deleted only when nothing is left to repair.
+// at the next turn. Damage is published and saved before records are repaired and packages named.
+// The *evidence* (the copies of damaged files) is deleted only when nothing is left to repair.
 void Repairs::Turn() {
   std::erase_if(logs_, [this](const auto& log) { return !engine_->Holds(log.first); });
   Note(RescueFiles());

@@ -80,8 +80,7 @@ std::string AnswerHttp(const HttpPages& pages, std::string_view request) {
 }
 
 // `events` has the clients in their order, then the stop signal, then the listening socket. After
-// the signal, poll ignores the last two (fd -1), and answers that have begun may drain until
-// `end_ms`.
+// the signal, poll ignores the last two (fd -1), and begun answers may drain until `end_ms`.
 void HttpServer::Run() {
   int64_t end_ms = INT64_MAX;
   while (end_ms == INT64_MAX || (!clients_.empty() && MonoMs() < end_ms)) {

@@ -63,8 +63,7 @@ class Workers {
   Mutex mutex_;
   CondVar wake_;
   std::deque<Job> jobs_ GUARDED_BY(mutex_);
-  // The timers, as a priority queue. `by_id_` has exactly its entries, so that Cancel can find
-  // them.
+  // The timers, as a priority queue. `by_id_` has exactly its entries, for Cancel.
   Queue queue_ GUARDED_BY(mutex_);
   std::map<uint64_t, Queue::iterator> by_id_ GUARDED_BY(mutex_);
   uint64_t next_id_ GUARDED_BY(mutex_) = 1;

@@ -11,7 +11,6 @@ namespace {
 constexpr uint8_t kSigningStateFormat = 1;
 
 // Calls `each` with every field, in the order of the bytes.
-// One list of fields serves both encoding and decoding. Its order is the stored format.
 template <class State, class Each>
 void ForSigningFields(State& state, Each& each) {
   each(state.log_uuid);

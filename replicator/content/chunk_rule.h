@@ -7,9 +7,10 @@
 //
 // Invariant: a chunk is never deleted while a record needs it, whether that record is in the
 // ledger, after it, or in quarantine. Until its record exists, a chunk is protected only by its
-// *mark*. That is a lease of one week: storing the chunk begins it, asking renews it, and the
-// ledger ends it when it takes the record. The mark also holds a *claim*, which says who has asked.
-// If only one uploader has, it can end the lease early, by giving the chunk up (blob::Abandon).
+// *mark*. That is a lease of one week: storing the chunk begins it, asking renews it (at most once
+// a day), and the ledger ends it when it takes the record (see RecordEndsMarks). The mark also
+// holds a *claim*, which says who has asked. If only one uploader has, it can end the lease early,
+// by giving the chunk up (blob::Abandon).
 //
 // A chunk that no record needs is deleted for one of four causes:
 //
@@ -22,7 +23,8 @@
 //
 // A chunk is *found* if a pack has it and the index did not, as after the loss of the index. It may
 // belong to a record that has not come back yet. So its week begins only when the site has proven
-// that it holds the records of the log.
+// that it holds the records of the log. (One at the end of an open pack after a crash gets an
+// ordinary mark.)
 //
 // Pure: the caller passes the time in. Thread-safety: none.
 #pragma once
@@ -109,8 +111,7 @@ std::set<std::string> LogsThatGiveWay(const std::map<std::string, SpaceOfLog>& l
 
 // What a site remembers about the uploads of one log. Asking, the chunk's arrival and giving up may
 // reach a site in any order, and this class joins them into the chunk's mark. Its memory is
-// bounded, and a restart may forget all of it. A chunk about which it has forgotten waits for its
-// week.
+// bounded, and a restart may forget all of it. A forgotten chunk waits for its week.
 class ChunkUploads {
  public:
   // Whether an erasure is open, as in ErasureNews::notes_asks.
@@ -118,7 +119,7 @@ class ChunkUploads {
 
   // An upload asks for a chunk. Call this from ChangeEach, before the upload gets its answer.
   Status Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadClaim claim, int64_t now_us);
-  // True: the chunk is awaited for this very claim, so Ask would change nothing.
+  // True: the chunk is awaited for this very claim, so Ask need not be repeated.
   bool HasAsked(const Digest& chunk, const blob::UploadClaim& claim) const;
   // The `fresh` for MarkOfStored. Call Stored when the chunk has its mark.
   ChunkMark FreshMark(const Digest& chunk, int64_t now_us) const;
@@ -127,8 +128,7 @@ class ChunkUploads {
   // it is here. Call this from ChangeEach.
   Status NoteUnwanted(ChunkShelf* shelf, const Digest& chunk);
 
-  // An uploader has given chunks up. Only its newest Abandon is kept, which covers the earlier
-  // ones.
+  // An uploader has given chunks up. Only its newest Abandon is kept, which covers earlier ones.
   void Hear(blob::Abandon abandon, int64_t now_us);
   // Whether chunks may be here that were given up.
   bool has_given_up() const;

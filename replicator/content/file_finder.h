@@ -5,8 +5,7 @@
 // A row may name a file directly, or hold the *number* of a row in a table of files, which may
 // again hold a number. A *holder* is the id under which the attachments of a package, or of one
 // number, are listed. A *way* is one such chain from the package to a file, or to where it breaks.
-// A *watched* file is one that a row may name although no rule says so. It is listed, but never
-// lacked.
+// A *watched* file is one that a row may name without a rule. It is listed, but never lacked.
 //
 // The first questions are answered by look-ups in the index. After many of them the finder reads
 // all attachments and documents once, in the order of the log. Then it needs 56 bytes for each

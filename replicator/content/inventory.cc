@@ -182,8 +182,7 @@ Result<PackageInfo> PackageJudge::Of(const std::string& name, const PackageConte
                     package.assignment == Assignment::kNone || package.awaits_initial_sync;
   package.state = WithDamage(scope_, package.package, Judge(scope_, package.last_index, needed));
   if (scope_.others.sites.empty() && package.state == PackageState::kAtRisk) {
-    // The node has no other site. Judging it again with none needed says whether that is all it
-    // lacks.
+    // The node has no other site. Judging again with none needed shows if that is all it lacks.
     const InventoryScope alone{.others = {.needed = 0}, .documents = scope_.documents};
     package.whole_here =
         WithDamage(alone, package.package, Judge(alone, 0, needed)) == PackageState::kComplete;

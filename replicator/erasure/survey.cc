@@ -31,7 +31,7 @@ Status AddVersionsOf(const LogAsOf& log, ItemQuery query,
   query.versions_max = UINT64_MAX;
   query.brief = true;
   std::string package, item;
-  // Versions come newest first. This is the one that has superseded the next; 0: the item is new.
+  // Versions come newest first. This one has superseded the next; 0: the next is its item's newest.
   uint64_t newer = 0;
   return ForEachVersion(log.store, log.log, query, [&](const ItemVersion& version) {
     if (!wanted(version.item)) return true;

@@ -70,8 +70,7 @@ void JudgeEnds(const std::vector<NodeFact>& promises, Completeness* result) {
     }
   }
   // Quorum intersection: in max-protection, each acknowledged record is at the primary and at
-  // RequiredMirrors others. If the sound members cannot all lie outside that set, one of them has
-  // it.
+  // RequiredMirrors others. If the sound members cannot all lie outside that set, one has it.
   const bool waits = control.config.mode == Mode::kMaxProtection;
   if (waits && sound + control.config.RequiredMirrors() >= control.config.members.size()) return;
   for (const std::string& name : lost) {

@@ -92,8 +92,7 @@ void ForgetWhatIsGone(const std::map<std::string, AlarmNotice>& alarms,
 
 // Decides what one receiver is told in one run, by comparing the alarms that are `there` with those
 // that are `known` to it. Three usual techniques of alerting keep the messages few:
-// - Debouncing: a warning must last before it is due, and an alarm must stay away before it is
-//   over.
+// - Debouncing: a warning must last before it is due, and an alarm stay away before it is over.
 // - Inhibition: a symptom is held back if the receiver knows its cause (IsExplained).
 // - Grouping: related alarms share one message.
 class NewsFinder {

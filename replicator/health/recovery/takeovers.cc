@@ -161,8 +161,8 @@ void TakeoverHistory::Take(std::string_view item, std::string_view payload, int6
     record.time_us = time_us;
     const uint64_t key = record.stopped_at;
     takeovers[key] = std::move(record);
-    // An unreadable record may have told of late data, so it is shown as unexamined.
   } catch (const HistoryJson::exception&) {
+    // An unreadable record may have told of late data, so it is shown as unexamined.
     finds[std::string(item)] = {.where = std::string(item),
                                 .unexamined = Msg("its record cannot be read").English()};
   }

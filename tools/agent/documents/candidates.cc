@@ -140,8 +140,7 @@ void Candidates::NoteBegun(const std::string& path) {
 // The content's number must not vanish with it, or the recovery point would pass a content that
 // lives on in an unrecorded copy. Known heirs inherit the number at once. It also becomes a
 // "departure", which all candidates inherit when any copy must have been noticed (Follow). If the
-// events have `traced` all copies, those others wait for an inherited number, but do not pass it
-// on.
+// events have `traced` all copies, those others wait for such a number, but do not pass it on.
 bool Candidates::NoteLoss(const std::string& path, const Whereabouts& where, bool removed) {
   Entry* const entry = Find(path);
   if (entry == nullptr || !entry->holds || path == kCanaryFile) return false;

@@ -10,7 +10,7 @@ namespace kembar::agent {
 
 // Collects the evidence that this server is the one from which the log came, and not a clone or a
 // backup of it. `known` is the identity that the log has recorded. All of this must hold:
-// - It is the same database, and its WAL reaches the log's last marker.
+// - It is the same database, and its WAL reaches the log's last marker, if that ends a transaction.
 // - Its canary is not older than the log's.
 // - It has the replication slot, or is a promoted standby.
 // An old copy gets kNone like any other database. If it is on the writer's own server, DecideStart

@@ -25,8 +25,7 @@ std::string Actor() {
 }
 
 // Shared by the copies of a handle, and filled lazily: Connect sets `cluster`, Open sets `log`, and
-// Follower sets `follower`. A step that fails leaves its member empty, so the next call tries
-// again.
+// Follower sets `follower`. A failed step leaves its member empty, so the next call tries again.
 struct LogHandle::Connection {
   std::unique_ptr<Cluster> cluster;
   std::string log;

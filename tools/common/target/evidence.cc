@@ -92,8 +92,7 @@ Result<std::vector<RecordedWriterInstance>> ReadWriterInstances(history::LogRead
       writer.Add(item, version.payload, version.index, version.time_us);
       const WriterClaim claim = writer.claim.value_or(WriterClaim());
       if (!newest) newest = claim;
-      // Claims come newest first. Only the unbroken run that equals the newest one is the present
-      // writer.
+      // Claims come newest first. The present writer is the unbroken run that equals the newest.
       present = present && claim.id == newest->id &&
                 claim.instance.place == newest->instance.place &&
                 claim.instance.machine == newest->instance.machine;

@@ -176,8 +176,8 @@ Result<StepHead> OpenHead(const ArchiveKey& key, const StepName& step, std::stri
 }
 
 // Part 0 is the table of stored sizes, and each block is sealed as a part of its own, so damage
-// loses only the blocks that it hits. No flag says that a block is compressed: it is if it is
-// shorter than the size in the head.
+// behind the table loses only the blocks that it hits. No flag says that a block is compressed: it
+// is if it is shorter than the size in the head.
 std::string SealPack(const ArchiveKey& key, const StepName& step, std::string_view salt,
                      std::vector<std::string> blocks) {
   std::string sizes, packed;

@@ -217,8 +217,7 @@ void DropPartsOfFolders(const Study& study, std::vector<FileTable>* tables) {
       if (std::count(named.begin() + first, named.begin() + end, true) > 0) return false;
       inside += end - first;
     }
-    // Nearly each row has a folder of its own, and these hold over 5 % more files than the rule
-    // finds.
+    // Nearly every row has its own folder, and these hold over 5 % more files than the rule finds.
     return folders.size() * 10 >= table.paths.hits * 9 && inside * 20 > table.paths.hits * 21;
   });
 }

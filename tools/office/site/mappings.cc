@@ -112,8 +112,6 @@ Msg HowToReplaceMapping(const std::string& file) {
   return Msg("keep the titles, codes and work units of {} by hand", {file}) + "; " + steps;
 }
 
-// Three tests, each only if those before it have found nothing: whether the rules fit the data,
-// whether they may fit by chance, and whether they leave files out.
 bool MappingFindings::HasFault() const {
   return std::ranges::any_of(checks, [](const CheckResult& one) { return !one.result.ok(); });
 }

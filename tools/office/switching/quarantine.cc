@@ -61,8 +61,8 @@ Result<SourceInLog> AskAboutSource(const client::LogHandle& handle, client::Node
   return found;
 }
 
-// Computes SourceInLog::had_content. Versions come newest first, and the last one that is looked at
-// is the one from before the histories separated.
+// Computes SourceInLog::had_content. Versions come newest first, and the search ends at the latest
+// with the first one from before the histories separated.
 Result<bool> LogHadContent(LogHistory* log, const NewestInQuarantine& newest, uint64_t moved) {
   const v1::Record& record = *newest.record;
   const HistoryQuery query{record.package(), record.item(), kNewestRecord, /*older=*/true};

@@ -145,7 +145,8 @@ TakeoverAction NextTakeoverAction(const CourseProgress& progress, const CourseFa
 }
 
 // NextTakeoverAction chooses actions that `facts->did` lacks, so erasing one makes it run again.
-// Progress is saved only once the operator has agreed and the recovery point is chosen.
+// Progress is saved only once the operator has agreed and the recovery point is chosen, except that
+// kEmptyJournal and kTrustSchema always save the journal.
 bool Advance(TakeoverAction action, const TakeoverOutcome& outcome, CourseProgress* progress,
              CourseFacts* facts) {
   using enum TakeoverAction;

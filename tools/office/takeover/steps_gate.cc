@@ -51,8 +51,7 @@ Result<OldPlaces> TakeoverSteps::OldDatabase() {
   if (is_result) return places;
   ASSIGN_OR_RETURN(const common::TargetInspection inspection,
                    server.Inspect(log_.get(), journal_->database));
-  // An old dump may lack every sign of the office. But SPSE has used the database that the agent
-  // reads.
+  // An old dump may lack every sign of the office. But SPSE has used the agent's database.
   const bool may_be_ours = inspection.target_office == common::TargetOffice::kThisOffice ||
                            (inspection.target_office == common::TargetOffice::kUnknown &&
                             preflight_->facts.database->state_report.has_agent);
@@ -168,8 +167,7 @@ Status TakeoverSteps::FindWorkInRows() {
 }
 
 // A file that differs from the log is both in `other` and in `lacking`: SPSE has replaced it. One
-// that is only in `other` is a new upload. One that is only in `lacking` is gone, and is fetched
-// again.
+// that is only in `other` is a new upload. One only in `lacking` is gone, and is fetched again.
 Status TakeoverSteps::RecheckFiles(TakeoverOutcome* outcome) {
   const restore::FilesCopy& files = preflight_->plan.files;
   const std::string& dir = journal_->dir;

@@ -45,8 +45,7 @@ ExactRow ExactFit::Apply(capture::Row row) const {
     if (NameToday(column) == nullptr && row.Text(column))
       (IsDropped(column) ? exact.notes.dropped : exact.notes.unknown).insert(column);
   }
-  // Taint tracking: a column is unknown after a step if the step says so, or its source was
-  // unknown.
+  // Taint tracking: a column is unknown after a step if the step says so, or its source was.
   std::set<std::string> unknown;
   for (const Step& step : steps_) {
     capture::FitNotes notes;

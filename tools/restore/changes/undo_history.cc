@@ -405,8 +405,7 @@ Result<bool> UndoHistory::Existed(const TableName& table, const sql::RowKey& key
   return existed_[{item, child.before}] = found;
 }
 
-// `ended_` is a prefilter, as a Bloom filter is: a miss is certain, and a hit is checked in the
-// log.
+// `ended_` is a prefilter, like a Bloom filter: a miss is certain, and a hit is checked in the log.
 Result<bool> UndoHistory::IsReplaced(const TableName& table, const sql::RowKey& key,
                                      uint64_t boundary) {
   const std::string item = ItemOfKey(table, key);

@@ -100,8 +100,7 @@ std::string OldRowFitter::MigrationPath::FirstNameOf(const std::string& column) 
   return name.value_or(column);
 }
 
-// The migration steps from `first` to today's table. All rows of one stage share them, so they are
-// cached.
+// The migration steps from `first` to today's table. They are cached for all rows of that stage.
 OldRowFitter::MigrationPath* OldRowFitter::PathFrom(const TableStage& first) {
   const TableName& name = first.shape.name;
   const auto [found, is_new] =
