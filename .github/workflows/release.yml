@@ -21,10 +21,14 @@ jobs:
       # The portable installers copy this system's libraries, and Debian offers only the sources of current ones.
       - run: apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y upgrade
       - run: .ci/release build "$GITHUB_REF_NAME"
+      # GitHub stores the attestations of a private repository only in its Enterprise plan.
       - uses: actions/attest-build-provenance@v3
+        id: attest
+        if: ${{ !github.event.repository.private }}
         with:
           subject-path: build/release/kembar*
       - run: .ci/release publish "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
+          ATTESTED: ${{ steps.attest.outcome == 'success' }}

@@ -31,8 +31,8 @@ class ReleaseScriptTest(ClusterTest):
             os.makedirs(os.path.dirname(self.path(name)), exist_ok=True)
             os.chmod(self.path(name, text), 0o755)
 
-    def release(self, *words):
-        return run(self.path(".ci/release"), *words, env={"PATH": f"{self.path('bin')}:{os.environ['PATH']}"})
+    def release(self, *words, **env):
+        return run(self.path(".ci/release"), *words, env={"PATH": f"{self.path('bin')}:{os.environ['PATH']}", **env})
 
     def test_the_release_gets_the_new_installers_and_their_checksums(self):
         self.assertEqual(self.release("build", "v1.2.3").code, 0)
@@ -47,6 +47,13 @@ class ReleaseScriptTest(ClusterTest):
         self.path("build/release/kembar-node_1.2.3.deb", "changed")
         refused = self.release("publish", "v1.2.3")
         self.assertEqual((refused.code, "create" in refused.out), (1, False), str(refused))
+
+    def test_the_notes_name_an_attestation_only_if_there_is_one(self):
+        self.assertEqual(self.release("build", "v1.2.3").code, 0)
+        self.assertIn("gh attestation verify", self.release("publish", "v1.2.3", ATTESTED="true").out)
+        private = self.release("publish", "v1.2.3", ATTESTED="false").out
+        self.assertIn("sha256sum --check", private)
+        self.assertNotIn("attest", private)
 
     def test_nothing_is_published_without_the_sources(self):
         self.path("bin/apt-get", '#!/bin/sh\ncase $* in *update) ;; *) exit 100;; esac\n')
