@@ -132,6 +132,10 @@ class Of070(Of030):
     VERSION = "0.7.0"
 
 
+class Of080(Of030):
+    VERSION = "0.8.0"
+
+
 class Freeze(DocumentsCase):
     def freeze(self):
         commit = os.environ["KEMBAR_FREEZE"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with Of070.test_what_was_restored_stays
+# Tier: both, in the first with Of080.test_what_was_restored_stays
 # Subjects: office/takeover
 """A release has begun a takeover, and was interrupted when the database had got the office's name. Today's programs
 continue it by its journal. Rows had passed their files, so the journal has losses and commands.
@@ -84,6 +84,10 @@ class Of060(Of050):
 
 class Of070(Of050):
     VERSION = "0.7.0"
+
+
+class Of080(Of050):
+    VERSION = "0.8.0"
 
 
 class Freeze(PgTest):

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 # Subjects: notify kembarctl
-"""The notifier and kembarctl of the last two releases work with today's nodes, and today's work with their nodes. An
+"""The notifier and kembarctl of 0.6.0 and later work with today's nodes, and today's work with their nodes. An
 upgrade repeats no mail, although the notifier of 0.6.0 recognises an alarm by its English text."""
 import datetime
 import os
@@ -19,7 +19,7 @@ LASTING = ("files-not-recorded", "config-mistaken")
 
 
 class MixedTools(NotifyCase, DocumentsCase):
-    VERSION = "0.7.0"
+    VERSION = "0.8.0"
 
     def setUp(self):
         super().setUp()
@@ -150,6 +150,10 @@ class MixedTools(NotifyCase, DocumentsCase):
         self.mail.received.clear()
         self.notify(code=1)
         self.assertIn("files-not-recorded", "".join(self.mail.received), "only the state file has held it back")
+
+
+class With070(MixedTools):
+    VERSION = "0.7.0"
 
 
 class With060(MixedTools):

@@ -72,5 +72,9 @@ class AgentOf070AtTheGate(OldAgentAtTheGate):
     VERSION = "0.7.0"
 
 
+class AgentOf080AtTheGate(OldAgentAtTheGate):
+    VERSION = "0.8.0"
+
+
 if __name__ == "__main__":
     main()

@@ -17,9 +17,9 @@ from unittest import mock
 
 import cluster
 
-RELEASES = ("0b13305", "b027521b", "8300af15", "5898c7f1", "5430a72f", "77d31861", "f5a654a8", "6ac8d3f8")
+RELEASES = ("0b13305", "b027521b", "8300af15", "5898c7f1", "5430a72f", "77d31861", "f5a654a8", "6ac8d3f8", "e57fb526")
 COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15", "0.3.0": "5898c7f1", "0.4.0": "5430a72f",
-           "0.5.0": "77d31861", "0.6.0": "f5a654a8", "0.7.0": "6ac8d3f8"}  # by version
+           "0.5.0": "77d31861", "0.6.0": "f5a654a8", "0.7.0": "6ac8d3f8", "0.8.0": "e57fb526"}  # by version
 PACKAGED = RELEASES[2:]  # tests make the installers of these, and have their examples of archives and hubs
 WITH_QUICKSTART = RELEASES[3:]  # these have a preset for the shortest build
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")

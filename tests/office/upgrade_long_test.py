@@ -291,6 +291,10 @@ class From070(From050):
     VERSION = "0.7.0"
 
 
+class From080(From050):
+    VERSION = "0.8.0"
+
+
 class From020(OldOffice):
     VERSION, WARM_ROLE = "0.2.0", ("kembar", "REPLICATION")
 
