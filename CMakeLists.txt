@@ -4,7 +4,7 @@
 cmake_minimum_required(VERSION 3.25)
 # The default build is the one that is deployed. It has no NDEBUG, and keeps line numbers for a stack trace.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1" CACHE STRING "Flags of the compiler in a Release build")
-project(kembar VERSION 0.8.0 LANGUAGES CXX)
+project(kembar VERSION 0.9.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
