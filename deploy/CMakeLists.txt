@@ -70,7 +70,7 @@ kembar_install_service(node kembar-drill)
 kembar_install_service(node kembar-readiness)
 kembar_install_service(node kembar-archive)
 kembar_install_examples(node config/tebo.toml config/jambi.toml config/hub.toml config/hub-access.toml
-  config/drill.toml config/archive.toml config/haproxy.cfg notify/notify.toml)
+  config/drill.toml config/archive.toml notify/notify.toml)
 
 kembar_install_program(agent kembar-agent ${KEMBAR_BIN}/kembar-agent 8
   "records a database and its documents into Kembar")

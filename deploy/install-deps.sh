@@ -41,11 +41,10 @@ packages_of() {  # sets...
         packages_of test-short package-debian
         echo git curl faketime strace e2fsprogs xfsprogs pgbouncer prometheus chromium qemu-user debootstrap \
           systemd-container libcap2-bin openssh-client python3-grpcio python3-grpc-tools python3-protobuf \
-          python3-xlsxwriter ;;
+          python3-xlsxwriter gpg gpg-agent ;;
       test-long)
         packages_of test-first package
-        echo bindfs haproxy vde-wirefilter rsync restic gpg gpg-agent golang-go golang-golang-x-mod-dev time \
-          busybox-static buildah ;;
+        echo bindfs vde-wirefilter rsync restic golang-go golang-golang-x-mod-dev time busybox-static buildah ;;
       lint-scripts) echo git flake8 mypy shellcheck ;;
       lint-cpp) packages_of clang; echo git clang-format clang-tidy libclang-dev llvm-dev libclang-rt-dev ;;
       sanitizers) packages_of clang; echo git libclang-rt-dev llvm ;;  # also for fuzzing and coverage

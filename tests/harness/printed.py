@@ -13,7 +13,7 @@ import re
 from cluster import SOURCE
 
 PAGES = range(1, len(glob.glob("docs/guide/[0-9]*.md", root_dir=SOURCE)) + 1)
-PROGRAMS = ("kembar[a-z-]*|sudo|runuser|systemctl|journalctl|timedatectl|smartctl|apt|apt-get|dpkg|yum|dnf|rpm|tar|curl"
+PROGRAMS = ("kembar[a-z-]*|sudo|runuser|systemctl|journalctl|timedatectl|smartctl|apt|apt-get|dpkg|yum|dnf|rpm|tar|gpg|curl"
             "|export|install|touch|rm|cp|mv|mount|umount|chown|chmod|kill|vi|psql|createdb|dropdb|python3|git|cmake|ip")
 # In running text, a command is a program with arguments, a script of the source tree, or a statement of SQL.
 INLINE = re.compile(rf"([A-Z_]+=\S+ )*(\S*/)?({PROGRAMS}) .+|(deploy|tests)/\S+\.sh( .*)?"
