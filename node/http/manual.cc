@@ -41,6 +41,16 @@ std::string WithCodeForPhones(std::string_view html) {
   return out;
 }
 
+std::string WithSubheadingAnchors(std::string_view html) {
+  std::string out(CutOffAt("<h3>", &html));
+  while (!html.empty()) {
+    const std::string_view part = CutOffAt("<h3>", &html);
+    out += "<h3 id=\"" + RunbookAnchor(part.substr(0, part.find("</h3>"))) + "\">";
+    out += part;
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string WithWholeOptions(std::string_view code) {
@@ -109,7 +119,7 @@ void ManualWriter::Text(const ManualText& text) {
   const int failed = md_html(text.markdown.data(), static_cast<MD_SIZE>(text.markdown.size()),
                              append, &html, MD_FLAG_TABLES | MD_FLAG_NOHTML, 0);
   if (failed != 0) return page_->Paragraph(std::string(text.markdown));  // only without memory
-  html = WithCodeForPhones(html);
+  html = WithSubheadingAnchors(WithCodeForPhones(html));
   for (std::string_view rest = html;;) {
     const size_t at = std::min(rest.find("<a href=\""), rest.find("<img src=\""));
     page_->Trusted(rest.substr(0, at));

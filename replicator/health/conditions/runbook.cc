@@ -37,6 +37,7 @@ constexpr RunbookEntry kRunbookEntries[] = {
     {Runbook::kArchive, kPage11, MsgPattern("The archive raises an alarm")},
     {Runbook::kArchive, kPage8, MsgPattern("Both sites are lost")},
     {Runbook::kStopAndStart, kPage11, MsgPattern("Stop and start")},
+    {Runbook::kPowerFailure, kPage11, MsgPattern("After a power failure")},
     {Runbook::kMove, kMovePage, MsgPattern("A planned move")},
     {Runbook::kNewAddress, kMovePage, MsgPattern("An address changes")},
     {Runbook::kRouter, kMovePage, MsgPattern("An office behind a router")},

@@ -43,6 +43,7 @@ enum class Runbook : uint8_t {
   kTakeBack = 26,
   kPostgresProblem = 27,
   kEndAccess = 28,
+  kPowerFailure = 29,
 };
 
 struct RunbookEntry {

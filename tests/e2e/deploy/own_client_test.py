@@ -18,7 +18,7 @@ RELEASED = "s/oneof after { \\(.*\\) }/optional \\1/"
 class OwnClient(ClusterTest):
     def setUp(self):
         super().setUp()
-        self.sites = Cluster(self.path("sites"), ("tebo", "jambi"))
+        self.sites = Cluster(self.path("sites"), ("tebo", "jambi"), log="uji")
         self.addCleanup(self.sites.stop)
         self.enterContext(mock.patch.dict(os.environ, self.sites.certify()))
         self.sites.configure()

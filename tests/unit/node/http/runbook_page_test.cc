@@ -124,6 +124,12 @@ TEST(GuidePage, ALinkKeepsTheLogAndHasTheLanguageOfItsTarget) {
   EXPECT_THAT(GuideHtmlOf("[a](../more/move.id.md)"), HasSubstr("page=move&amp;lang=id\""));
 }
 
+TEST(GuidePage, ASubheadingCanBeLinkedTo) {
+  EXPECT_THAT(
+      GuideHtmlOf("### A person leaves\na\n### B\n"),
+      HasSubstr("<h3 id=\"a-person-leaves\">A person leaves</h3>\n<p>a</p>\n<h3 id=\"b\">"));
+}
+
 TEST(GuidePage, OnlyALinkToAnEarlierPageLeavesTheRunbook) {
   const std::string html =
       GuideHtmlOf("[a](09-go-home.md) [b](03-install.md)", ManualWriter::Edition::kRunbook);
