@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The commands that the README and the guide print. A test takes them from here:
+"""The commands that the manual prints. A test takes them from here:
 
     server.shell(printed(RUNBOOK, "kembarctl incident close *", N=4711))
 
@@ -13,8 +13,9 @@ import re
 from cluster import SOURCE
 
 PAGES = range(1, len(glob.glob("docs/guide/[0-9]*.md", root_dir=SOURCE)) + 1)
-PROGRAMS = ("kembar[a-z-]*|sudo|runuser|systemctl|journalctl|timedatectl|smartctl|apt|apt-get|dpkg|yum|dnf|rpm|tar|gpg|curl"
-            "|export|install|touch|rm|cp|mv|mount|umount|chown|chmod|kill|vi|psql|createdb|dropdb|python3|git|cmake|ip")
+PROGRAMS = ("kembar[a-z-]*|sudo|runuser|systemctl|journalctl|timedatectl|smartctl|apt|apt-get|dpkg|yum|dnf|rpm|tar|gpg"
+            "|curl|export|install|touch|rm|cp|mv|mount|umount|chown|chmod|kill|vi|psql|createdb|dropdb|python3|git"
+            "|cmake|ip")
 # In running text, a command is a program with arguments, a script of the source tree, or a statement of SQL.
 INLINE = re.compile(rf"([A-Z_]+=\S+ )*(\S*/)?({PROGRAMS}) .+|(deploy|tests)/\S+\.sh( .*)?"
                     r"|(SELECT|ALTER|CREATE|DROP|GRANT) .+")
@@ -30,7 +31,7 @@ README = "README.md"
 INSTALL = (*map(guide_page, PAGES[:7]), "docs/more/installers.md#Install by hand")
 RUNBOOK = tuple(map(guide_page, PAGES[7:]))  # the pages for a bad day
 MOVE, QUARANTINE = "docs/more/move.md", "docs/reference/kembarctl.md#Quarantine"
-RESTORE = "docs/more/restore.md"
+PROOF, DOCUMENTS, RESTORE = "docs/auditor/proof.md", "docs/more/documents.md", "docs/more/restore.md"
 NOTIFY = "docs/more/notify.md"
 
 

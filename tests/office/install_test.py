@@ -14,7 +14,7 @@ from application import DATABASE, PASSWORD, TITLE, UPLOADS, USER
 from cluster import main, wait_for
 from guide import accept_site
 from office import DebianPostgres, OfficeTest
-from printed import INSTALL, RUNBOOK, printed
+from printed import DOCUMENTS, INSTALL, RUNBOOK, printed
 from servers import Terminal
 from waits import wait_shown
 
@@ -84,7 +84,8 @@ class InstallTest(OfficeTest):
                         f"echo '# {PASSWORD}' >>kembard.toml; echo 'password = \"{PASSWORD}\"' >>notify.toml;"
                         "systemctl restart kembar-agent")
         wait_for("an alarm with it", lambda: TITLE in self.tebo.try_shell("kembarctl --output json status").out, 60)
-        wait_for("the journal to have it", lambda: TITLE.lower() in self.tebo.shell("journalctl -u kembar-agent"), 60)
+        journal = printed(DOCUMENTS, "journalctl *")
+        wait_for("the journal to have it", lambda: TITLE.lower() in self.tebo.shell(journal), 60)
         wait_for("doctor to name it", lambda: TITLE in self.tebo.try_shell("kembarctl doctor").out, 60, poll_s=2)
         written = json.loads(self.tebo.shell("kembarctl --output json support --to bantuan.txt"))
         self.assertEqual(written["unread"], [])

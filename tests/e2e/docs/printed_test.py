@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
-"""Each command that the README and the guide print is taken by a test that types it.
+"""Each command that the README, the guide and some other pages print is taken by a test that types it.
 
 This test starts no program. The tests that it finds may belong to either tier.
 """
@@ -14,7 +14,8 @@ import unittest
 import printed
 import runbook
 from cluster import SOURCE, main
-from printed import INSTALL, MOVE, PAGES, QUARANTINE, README, RUNBOOK, commands_in, commands_of, guide_page, text_of
+from printed import (DOCUMENTS, INSTALL, MOVE, PAGES, PROOF, QUARANTINE, README, RESTORE, RUNBOOK, commands_in,
+                     commands_of, guide_page, text_of)
 from shown import missing_line, outputs_in
 
 sys.path.append(os.path.join(SOURCE, "tests", "office"))
@@ -58,12 +59,12 @@ class PrintedTest(unittest.TestCase):
 
     def test_a_test_types_each_command(self):
         taken = {*taken_by_calls(), *taken_by_steps()}
-        self.assertEqual([(page, command) for page in (README, *INSTALL, *RUNBOOK, MOVE, QUARANTINE)
-                          for command in commands_of(page) if command not in taken], [])
+        pages = (README, *INSTALL, *RUNBOOK, MOVE, QUARANTINE, PROOF, DOCUMENTS, RESTORE)
+        self.assertEqual([(page, line) for page in pages for line in commands_of(page) if line not in taken], [])
 
     def test_both_languages_have_the_same_commands_and_sections(self):
         pairs = [(guide_page(number), guide_page(number, "id")) for number in PAGES]
-        for pair in (*pairs, (MOVE, MOVE.replace(".md", ".id.md"))):
+        for pair in (*pairs, *((page, page.replace(".md", ".id.md")) for page in (MOVE, PROOF))):
             english, indonesian = map(text_of, pair)
             with self.subTest(page=pair[0]):
                 self.assertEqual(commands_in(indonesian), commands_in(english))
