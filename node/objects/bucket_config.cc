@@ -16,7 +16,7 @@ bool HasOnlyLettersDigitsAnd(std::string_view text, std::string_view others) {
   return text.find_first_not_of(allowed) == std::string_view::npos;
 }
 
-// A name such as "127.example.org" may lead anywhere.
+// The resolver takes a malformed address such as "127.0.0.256" for a name.
 bool IsSurelyLoopback(const std::string& host) {
   in_addr address{};
   return IsLoopback(host) &&

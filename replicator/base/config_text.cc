@@ -123,7 +123,9 @@ Result<HostPort> ParseHostPort(std::string_view text) {
 bool IsWildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host == "*"; }
 
 bool IsLoopback(std::string_view host) {
-  return host == "localhost" || host == "::1" || host.starts_with("127.");
+  // A name such as "127.example.org" may lead anywhere.
+  return host == "localhost" || host == "::1" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
 }
 
 std::string JoinHostPort(std::string_view host, uint16_t port) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/base/postgres_command.h"
 
+#include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
@@ -57,9 +58,7 @@ std::string PsqlCommand(std::string_view place, const std::vector<std::string>& 
 
 std::string RemoteHostOf(std::string_view place) {
   const std::string_view host = PartsOfPlace(place).host;
-  const bool is_here =
-      IsSocketHost(host) || host == "localhost" || host == "::1" || host.starts_with("127.");
-  return std::string(is_here ? "" : host);
+  return std::string(IsSocketHost(host) || IsLoopback(host) ? "" : host);
 }
 
 std::string PortOfPlace(std::string_view place) { return std::string(PartsOfPlace(place).port); }

@@ -220,6 +220,13 @@ TEST(Config, ReadsItsSamples) {
   }
 }
 
+TEST(ConfigText, ANameIsNoLoopbackAddress) {
+  for (const char* own : {"localhost", "::1", "127.0.0.1", "127.1"})
+    EXPECT_TRUE(IsLoopback(own)) << own;
+  for (const char* other : {"127.mail.example.org", "10.1.0.5", ""})
+    EXPECT_FALSE(IsLoopback(other)) << other;
+}
+
 TEST(ConfigText, ReadsAddresses) {
   EXPECT_EQ(ParseHostPort("tebo.go.id:7401")->host, "tebo.go.id");
   EXPECT_EQ(ParseHostPort("[::1]:7401")->host, "::1");

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "replicator/base/config_text.h"
 #include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/takeover_note.h"
@@ -264,8 +265,7 @@ EndSign ReadFolderEnd(const files::Tree& tree, files::KnownFiles known) {
 
 bool IsLocalDsn(const std::string& dsn) {
   const std::string host = postgres::KeywordsOf(dsn)["host"];
-  return host.empty() || host.starts_with('/') || host.starts_with("127.") || host == "localhost" ||
-         host == "::1";
+  return host.empty() || host.starts_with('/') || IsLoopback(host);
 }
 
 bool NameOnePlace(const std::string& a, const std::string& b, bool is_database) {
