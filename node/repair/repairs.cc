@@ -139,7 +139,7 @@ void Repairs::Turn() {
   Note(TakeSuspects());
   Note(FindDocuments());
   Publish();
-  Note(Save());
+  if (!must_survey_) Note(Save());  // a sound file would keep the next start from surveying
   for (auto& [name, log] : logs_) Note(RepairRecords(name, &log));
   for (auto& [name, log] : logs_) Note(Name(name, &log));
   Publish();
