@@ -79,6 +79,7 @@ Status CheckAccess(const NodeConfig& config) {
     ASSIGN_OR_RETURN(rules, AccessRules::Load(config.access));
     RETURN_IF_ERROR(rules.mistake());
   }
+  // Not null: AddNodeChecks calls this only with TLS.
   const Identity* const self = OwnIdentity();
   const bool many_logs =
       config.accept_logs.size() > 1 || std::ranges::count(config.accept_logs, "*") > 0;

@@ -35,7 +35,8 @@ uint64_t BlobFileBytes(const std::string& dir) {
   return bytes;
 }
 
-// Sets `*packs` if the store has a bucket.
+// Sets `*packs` if the store has a bucket. `patient`: it is for a command, which waits for the
+// bucket where a node would give up and try again later.
 Result<std::unique_ptr<BlobStore>> OpenChunksOf(const NodeConfig& config, BlobStoreOptions options,
                                                 bool patient, BucketPacks** packs) {
   if (config.blobs.store == "disk") {
@@ -81,14 +82,16 @@ Status CheckNoFolderWaits(const NodeConfig& config, ObjectStore* bucket) {
 Result<std::unique_ptr<BlobStore>> ChunkBucket::Open(const NodeConfig& config,
                                                      BlobStoreOptions options) {
   dir_ = options.dir;
-  ASSIGN_OR_RETURN(auto blobs, OpenChunksOf(config, std::move(options), false, &packs_));
+  ASSIGN_OR_RETURN(auto blobs,
+                   OpenChunksOf(config, std::move(options), /*patient=*/false, &packs_));
   blobs_ = blobs.get();
   return blobs;
 }
 
 Result<std::unique_ptr<BlobStore>> ChunkBucket::OpenForCommand(const NodeConfig& config) {
   BucketPacks* packs = nullptr;
-  ASSIGN_OR_RETURN(auto blobs, OpenChunksOf(config, {.dir = config.data + "/blobs"}, true, &packs));
+  ASSIGN_OR_RETURN(auto blobs,
+                   OpenChunksOf(config, {.dir = config.data + "/blobs"}, /*patient=*/true, &packs));
   // What the bucket has already need not be written again.
   if (packs != nullptr) RETURN_IF_ERROR(blobs->EndDoubts([] { return true; }));
   return blobs;

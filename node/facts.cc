@@ -51,6 +51,8 @@ bool NodeParts::IsInInitialSync(const std::string& log) const {
   const NodeFacts facts = Facts(*std::move(status), Asker::kCaller);
   const LogProof& proof = facts.logs.at(log).proof;
   const auto here = std::ranges::find(proof.sites, config.name, &SiteProof::name);
+  // A capture has the time 0 until it has a recovery point. A site is `fresh` if it has lacked no
+  // record and no document for long.
   return std::ranges::count(proof.captures, 0, &PartProof::time_us) > 0 ||
          (here != proof.sites.end() && !here->fresh);
 }
@@ -73,6 +75,7 @@ LogFacts NodeParts::FactsOf(const std::string& log, ReplicaStatus status, Status
   if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;
   if (directory.ReplacesAnother(*store, log, facts.history)) facts.began_empty = config.data;
   facts.indexed_to = store->IndexedTo(log);
+  // It is set only while the log's index is being built. The facts below need that index.
   if (facts.indexed_to) {
     facts.followed = false;
     return facts;

@@ -27,8 +27,9 @@ Status MigrateDirectoryOf(const std::string& file, const std::string& /*value*/)
   return migrate::Migrate(config.data, config.name, PrintLine);
 }
 
-// The service could not open the files that root would leave. A plain start learns the name of the
-// directory's node when it opens the store.
+// Root becomes the owner of the directory, because the service could not open files that root
+// leaves. `repairs`: --rebuild or --salvage is given, and must not touch another node's directory.
+// A plain start checks the name when it opens the store.
 Status EnterDataDirectory(const NodeConfig& config, bool repairs) {
   if (struct stat last{};
       ::stat((config.data + "/CURRENT").c_str(), &last) == 0 && last.st_uid != 0)

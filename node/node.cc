@@ -165,7 +165,8 @@ void NodeParts::MakeNotary() {
   options.institution_of = [this](const std::string& peer) {
     return links->ViewOf(peer).institution;
   };
-  // This node cannot know which people of another institution may give orders.
+  // Returns the institution of the person who has ordered this epoch; empty: no valid order. This
+  // node cannot know which people of another institution may give orders, so it accepts all.
   options.ordered_by = [this](const std::string& log, uint64_t epoch, const ControlState& control) {
     const Result<Identity> who = SignerOfOrder(control.order.value_or(""),
                                                OrderText(control.log_uuid, epoch, control.primary));
@@ -332,6 +333,7 @@ void NodeParts::CheckDisk() {
   for (const auto& [log, one] : space.logs) {
     const bool releases = erasure_runner->IsDue(log);
     if (one.contents_refused.empty() && !releases) continue;
+    // The third field is `catches_up`: this node frees space as soon as it holds all records.
     space_by_log[log] = {one.refused, one.spare_bytes, releases || given_up.contains(log),
                          one.contents_refused};
   }
@@ -339,8 +341,8 @@ void NodeParts::CheckDisk() {
   engine->SetRefused({space.full ? WhyDiskRefuses(space) : ""}, std::move(space_by_log));
 }
 
-// Tells the ledgers whose carried chunks must give way. Chunks in a bucket take no space on the
-// disk.
+// Tells the ledgers which logs must evict their carried chunks: those that `import contents` has
+// brought on a disk, and that no record names. Chunks in a bucket take no space on the disk.
 void NodeParts::EvictCarriedChunks(const DiskUse& space) {
   const bool on_disk = !bucket.Facts(), nearly_full = blobs->Stats().disk_full;
   const std::vector<std::string> lacking = ledgers->Lacking();
@@ -361,6 +363,8 @@ void NodeParts::CheckQuotas(const NodeConfig& at) {
   for (const LogShare& share : at.shares) own[share.log] = share.quota_bytes;
   const uint64_t others = own["*"];
   quotas.SetQuotas(std::move(own), others);
+  // What the logs had taken of their quotas at the last watch is written by now, so a measurement
+  // includes it. Unset: this is the first call.
   const std::optional<Quotas::Bytes> written = std::exchange(taken_before, quotas.Taken());
   DiskUse space = disk->Space();
   const auto refuses_contents = [&space](const std::string& log) {
@@ -369,6 +373,7 @@ void NodeParts::CheckQuotas(const NodeConfig& at) {
   const auto refuses_records = [&space](const std::string& log) {
     return !space.logs[log].refused.empty();
   };
+  // No measurement is needed while each log that has used up its quota is refused already.
   if (written && std::ranges::all_of(quotas.Full(), refuses_contents) &&
       std::ranges::all_of(quotas.FullOfRecords(), refuses_records)) {
     return;

@@ -134,6 +134,7 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
   return store;
 }
 
+// DatabaseRescue calls this before it gives up damaged entries. It notes what must be rebuilt.
 Status BlobStore::Parts::MayLose(Family family) {
   ++doubts;
   if (family == Family::kChunkSizes || family == Family::kLedger) ledgers_rescued = true;
@@ -277,7 +278,7 @@ Result<std::vector<Digest>> BlobStore::PutAsked(const std::string& log,
   const std::vector<HashedChunk> hashed = HashEachChunk(chunks, &digests);
   RETURN_IF_ERROR(parts_->collector->NoteAsked(log, digests, claim));
   RETURN_IF_ERROR(PutHashed(log, hashed));
-  // After a crash, the pack alone would not tell that these chunks must give way.
+  // Only the index says that these chunks are carried, and so may be evicted. Their pack does not.
   if (claim.uploader == kCarrier) RETURN_IF_ERROR(parts_->index->Save());
   return digests;
 }
@@ -411,6 +412,7 @@ Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
   RETURN_IF_ERROR(first_error);
   const MutexLock lock(&parts_->mutex);
   parts_->checked.clear();
+  // A rescue during this check has raised `doubts`, and then the doubt stays.
   parts_->doubts.compare_exchange_strong(doubts, 0);
   parts_->short_packs.clear();
   return {};

@@ -9,6 +9,11 @@
 // goes only by an erasure, so every other version of a document stays readable.
 // docs/internals/formats.md has the bytes.
 //
+// Garbage collection follows replicator/content/chunk_rule.h. A chunk is *unnamed* until a record
+// refers to it, and meanwhile has a *mark*, which is a lease of a week. An upload *asks* for its
+// chunks before it stores them, and its *claim* says who has asked. A *carried* chunk has come on a
+// disk, by `import contents`, whose uploader is kCarrier.
+//
 // Crash contract: when Put returns OK, its chunks are durable. After a crash, a Put that did not
 // return has stored any of its chunks, each of them whole. After a failed write the store is closed
 // for writing, and every later write returns the same error, because the result of a failed fsync
@@ -133,7 +138,9 @@ class BlobStore {
   Result<std::vector<Digest>> PutAsked(const std::string& log,
                                        std::span<const std::string_view> chunks,
                                        const blob::UploadClaim& claim);
-  // See ErasureHost::Delete. The saved ledger must cover all records. `digests` are ascending.
+  // Deletes those of the chunks that the saved ledger does not name, and no upload has asked for.
+  // `again`: this repeats an earlier erasure (see ErasureHost::Delete). `digests` are ascending.
+  // The saved ledger must cover all records, which DocumentLedgers::DeleteErased checks.
   Status DeleteErased(const std::string& log, std::span<const Digest> digests, bool again);
   // Keeps these chunks for ever, although no record of the log names them.
   Status Keep(const std::string& log, std::span<const Digest> digests);

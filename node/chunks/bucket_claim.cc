@@ -184,6 +184,7 @@ Status BucketClaim::Check() const { return ReadOwnToken().status(); }
 Status BucketClaim::Renew() {
   ASSIGN_OR_RETURN(const std::string held, ReadOwnToken());
   MutexLock lock(&mutex_);
+  // Otherwise the last Put has not arrived, and is repeated with the same token.
   if (held == state_.token)
     RETURN_IF_ERROR(Save({held, NewBucketToken(), state_.pending_erasures}));
   const std::string token = state_.token;
@@ -193,12 +194,14 @@ Status BucketClaim::Renew() {
   std::swap(version, version_);
   if (!version.empty()) bucket_->Delete({kOwners + folder_, version}).IgnoreError();
   lock.Lock();
+  // The object exists from here on. An empty `before` would let a bucket without it pass Check.
   return state_.before.empty() ? Save({token, token, state_.pending_erasures}) : Status();
 }
 
 Status BucketClaim::MarkForErasure(const std::string& key) {
   const MutexLock lock(&mutex_);
   State next = state_;
+  // Without a token, nothing of this node is in the bucket.
   return next.token.empty() || !next.pending_erasures.insert(key).second ? Status() : Save(next);
 }
 

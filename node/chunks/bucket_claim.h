@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // bucket_claim.h — a node's folder in a bucket, and the proof that it belongs to this node.
 //
-// The packs are the objects packs/FOLDER/LOG/NUMBER.pack. FOLDER is random, so nodes that share a
+// The packs are the objects packs/FOLDER/LOG/NUMBER.pack. FOLDER is RANDOM-NODE, so nodes sharing a
 // bucket never meet. The object owners/FOLDER holds a token, which the node replaces regularly and
 // notes in the file DATA/bucket. That uncovers two mistakes. A bucket that is not the one with the
 // packs has no such object. A copy of the data directory has an old token.

@@ -163,6 +163,7 @@ BucketFacts BucketPacks::Facts() const {
   const MutexLock lock(&mutex_);
   BucketFacts facts = counts_;
   if (const Status fault = Fault(); !fault.ok()) facts.fault = fault.ToString();
+  // While the bucket takes packs, a full local disk passes by itself.
   facts.local_full = refused_ && !(away_.ok() && write_fault_.ok());
   facts.local_limit_bytes = space_.bytes();
   facts.local_bytes = space_.used();
@@ -171,6 +172,7 @@ BucketFacts BucketPacks::Facts() const {
 
 bool BucketPacks::IsAhead() const {
   const MutexLock lock(&mutex_);
+  // An eighth of the space is the largest size at which a pack is sealed (PackBytesFor).
   return Fault().ok() && space_.sealed_bytes() <= space_.bytes() / 8;
 }
 
@@ -244,6 +246,7 @@ Result<std::string> BucketPacks::ReadRemote(const PackId& pack, ObjectRange rang
   ++counts_.reads;
   lock.Unlock();
   Result<std::string> read = bucket_->Get({claim_->prefix() + KeyOfPack(pack)}, range);
+  // "Not found" means a lost pack only if this is the right bucket.
   const Status fault = read.status().code() == Code::kNotFound ? claim_->Check() : read.status();
   if (fault.ok()) return read;
   lock.Lock();
@@ -348,6 +351,7 @@ void BucketPacks::Work() {
       check_at_ms_ = MonoMs() + pause_ms;
     }
     const auto until = SteadyAtMs(check_at_ms_);
+    // After a failure, new work does not shorten the pause.
     while (!stopping_ && !(has_work_ && stepped.ok()) && work_.WaitUntil(&lock, until)) {
     }
   }

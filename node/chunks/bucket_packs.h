@@ -122,10 +122,10 @@ class BucketPacks final : public PackStore {
   bool has_work_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool refused_ GUARDED_BY(mutex_) = false;  // an Append found no space, and none was freed since
-  int64_t check_at_ms_ GUARDED_BY(mutex_) = 0;
-  Status away_ GUARDED_BY(mutex_);         // of the last check
-  Status write_fault_ GUARDED_BY(mutex_);  // of the last turn of Work
-  Status read_fault_ GUARDED_BY(mutex_);   // of a read; it counts for a while
+  int64_t check_at_ms_ GUARDED_BY(mutex_) = 0;  // when Work checks the claim next; 0: at once
+  Status away_ GUARDED_BY(mutex_);              // of the last check
+  Status write_fault_ GUARDED_BY(mutex_);       // of the last turn of Work
+  Status read_fault_ GUARDED_BY(mutex_);        // of a read; it counts for a while
   int64_t read_fault_ends_ms_ GUARDED_BY(mutex_) = 0;
   BucketFacts counts_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-bucket"};

@@ -200,7 +200,7 @@ Result<size_t> ChunkChecks::CheckOldChunks(std::string* after, size_t bytes_max)
 
 bool ChunkChecks::CheckTable(const IndexedPack& pack, const std::vector<pack::Entry>& entries) {
   const Result<std::string> table = packs_->ReadTable(pack.id, pack.bytes);
-  if (table.status().code() == Code::kPrecondition) return true;
+  if (table.status().code() == Code::kPrecondition) return true;  // it needs none: NeedsNoTable
   const auto listed = table.ok() ? pack::DecodeTable(pack.id, pack.bytes, *table) : std::nullopt;
   if (listed) return *listed == entries;
   const auto kept = index_->KeepLog(pack.id.log);  // no pack is deleted meanwhile

@@ -2,7 +2,8 @@
 // chunk_checks.h — reads chunks, checks each against its hash, and sets damaged ones aside.
 //
 // A chunk that is set aside counts as missing, so that it is fetched again. What could still be
-// read of it is kept as evidence, and its pack becomes wasteful.
+// read of it is kept as evidence, and its pack becomes wasteful, which means due for rewriting. An
+// *old* chunk is one that an earlier version has put into a blob file of RocksDB (pack 0).
 //
 // Thread-safety: every method from any thread. The caller must have no reservation of the index,
 // except where a method says so.

@@ -86,6 +86,7 @@ ChunkIndex::~ChunkIndex() {
 Status ChunkIndex::CheckFormat(bool rescued, rocksdb::WriteBatch first) {
   ASSIGN_OR_RETURN(const auto format, db_->Get(Family::kUnnamed, kChunksFormatKey));
   if (format == kChunksFormatWithoutPacks) return {};
+  // A rescue has lost the key. The newer format is assumed, because it allows both kinds of chunks.
   if (!format && rescued) {
     allows_packs_ = false;
     return AllowPacks();
@@ -267,6 +268,8 @@ void ChunkIndex::SetMark(const ChunkId& chunk, const std::optional<ChunkMark>& m
 void ChunkIndex::MarkUnnamed(const ChunkId& chunk, const std::optional<ChunkMark>& fresh) {
   const Result<std::optional<ChunkMark>> before = MarkOf(chunk);
   if (!before.ok()) LogError("chunks_unreadable error=\"{}\"", before.status().ToString());
+  // An unreadable mark counts as DecodeChunkMark({}), which has `asked` set and no claim. The new
+  // mark inherits `asked`, so a read error cannot expose the chunk to an open erasure.
   SetMark(chunk, MarkOfStored(before.ok() ? *before : DecodeChunkMark({}),
                               fresh.value_or(ChunkMark{.since_us = WallUs()})));
 }

@@ -41,7 +41,8 @@ RocksDatabaseOptions ChunkDatabaseOptions(const std::string& dir, size_t write_b
 
 // The key of a chunk in the families kChunkSizes, kChunks and kAside.
 std::string ChunkKey(const blob::ChunkId& chunk);
-// Family kUnnamed has the mark of each chunk that waits for a record that names it.
+// Family kUnnamed has the mark of each chunk that waits for a record that names it: a lease that
+// keeps it from garbage collection. The mark's claim says which uploader has asked for the chunk.
 std::string UnnamedPrefix(const std::string& log);
 std::string UnnamedKey(const blob::ChunkId& chunk);
 std::string ClaimKey(const blob::ChunkId& chunk);  // it follows the UnnamedKey

@@ -142,6 +142,7 @@ void ChunkCollector::NoteFound(const std::string& log, std::span<const Digest> d
   for (const Digest& digest : digests) {
     const Result<std::optional<ChunkMark>> before = parts_.index->MarkOf({log, digest});
     if (!before.ok()) LogError("chunks_unreadable error=\"{}\"", before.status().ToString());
+    // DecodeChunkMark({}) stands for an unreadable mark. Its lease does not expire.
     parts_.index->SetMark({log, digest}, MarkOfFound(before.ok() ? *before : DecodeChunkMark({}),
                                                      uploads.FreshMark(digest, WallUs())));
     uploads.Stored(digest);
@@ -258,6 +259,7 @@ Status ChunkCollector::ReplaceSomePacks() {
   const MutexLock moving(&moving_);
   const std::set<PackId> wasteful = Replaceable();
   if (wasteful.empty()) return {};
+  // Round robin: the first log after the one that had the last turn.
   auto next = wasteful.upper_bound({replaced_log_, UINT64_MAX});
   if (next == wasteful.end()) next = wasteful.begin();
   const std::string log = replaced_log_ = next->log;

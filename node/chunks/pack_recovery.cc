@@ -61,6 +61,7 @@ void PackRecovery::Consider(const PackInfo& pack, bool wholly, bool after_crash)
   const std::optional<IndexedPack> indexed = wholly ? std::nullopt : index_->FindPack(pack.id);
   if (indexed && indexed->bytes >= pack.bytes) return;
   const uint64_t from = indexed ? indexed->bytes : 0;
+  // A table saves the download of a whole pack. But only its bytes show what a damaged pack holds.
   const bool by_table =
       from == 0 && packs_->has_remote() && !index_->DamagedPacks().contains(pack.id);
   const MutexLock lock(&mutex_);
@@ -196,6 +197,7 @@ Result<bool> PackRecovery::ReadTableOf(const PackId& pack, const Unread& unread)
   for (const pack::Entry& entry : *entries) {
     piece.entries.push_back(entry);
     if (&entry == &entries->back()) piece.next = unread.end;
+    // Every batch but the last has `next` 0, so that Adopt does not count the pack as covered.
     if (piece.next == 0 && piece.entries.size() < kAdoptedTogether) continue;
     RETURN_IF_ERROR(Adopt(pack, std::exchange(piece, {}), unread));
     RETURN_IF_ERROR(index_->SaveIfMany());

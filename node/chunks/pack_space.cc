@@ -18,6 +18,7 @@ PackSpace::PackSpace(PackSpaceLimits limits, const std::vector<PackInfo>& packs,
     End(pack.bytes, &pack.id, now_ms);
     if (pack.sealed) Seal(pack.id);
   }
+  // Over the limit, new chunks still get the half of the space that open packs may take.
   if (used() > limits_.bytes) ceiling_ = used() + limits_.bytes / 2;
 }
 

@@ -25,6 +25,8 @@ Status PackWriter::Resume() {
     if (pack.sealed) continue;
     const std::optional<IndexedPack> indexed = index_->FindPack(pack.id);
     const bool sound = indexed && !indexed->wasteful && indexed->bytes == pack.bytes;
+    // A log has one open pack at most, so an earlier one is sealed first. This one stays open only
+    // if it is sound and not full.
     const auto resume = [&](OpenPack* open) {
       RETURN_IF_ERROR(SealOpen(pack.id.log, open));
       *open = {pack.id.number, pack.bytes};
@@ -97,6 +99,7 @@ Status PackWriter::WriteGroup(const std::string& log, const std::vector<Job*>& j
 // the index loses in a crash lies beyond the covered bytes, where PackRecovery finds it.
 Status PackWriter::Append(const std::string& log, const std::vector<Job*>& jobs, OpenPack* open) {
   PackId pack{log, open->number};
+  // Without an open pack, this takes a new number that the index does not know.
   while (pack.number == 0 || (open->number == 0 && index_->FindPack(pack))) {
     pack.number = NewNumber();
   }

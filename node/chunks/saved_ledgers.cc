@@ -37,6 +37,8 @@ Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step,
     for (const DocumentChunks& document : step.documents) {
       for (const Digest& digest : document.chunks) {
         batch->Put(family, keys::WithNumber(ChunkKey({log, digest}), document.index), {});
+        // An open erasure may remove the records up to `ordered_to`. They leave the marks alone,
+        // which may protect the chunks for a newer upload.
         if (!RecordEndsMarks(document.index, ordered_to)) continue;
         batch->Delete(db.family(Family::kUnnamed), UnnamedKey({log, digest}));
         batch->Delete(db.family(Family::kUnnamed), ClaimKey({log, digest}));

@@ -25,6 +25,7 @@ AccessDecision JudgeKind(const Identity& caller, Right right, const std::string&
   switch (caller.kind) {
     case Identity::Kind::kNode: return {right == Right::kReplicate};
     case Identity::Kind::kAgent:
+      // In the order of Right, `<= kAppend` means status, read and append.
       return {own && (right <= Right::kAppend || right == Right::kReport)};
     case Identity::Kind::kPerson: return {own && right != Right::kReplicate};
   }
@@ -59,6 +60,7 @@ Status CheckRight(const std::string& text) {
           DidYouMean(text, {kRights.begin(), kRights.end()})};
 }
 // Whether a certificate can have a name that fits the pattern.
+// A pattern with '*' is tried with each ending of a valid name, since it may stop anywhere in one.
 bool CanFitIdentity(std::string_view pattern) {
   if (!pattern.ends_with('*')) return ParseIdentity(pattern).ok();
   pattern.remove_suffix(1);
@@ -119,6 +121,7 @@ Status AccessRules::FindMistakes(const std::vector<ConfigSection>& sections) con
   for (const Entry& entry : entries_) by_who[entry.who].push_back(&entry);
   // Returns an earlier entry that decides in place of this one, and decides otherwise.
   const auto overruling = [&by_who](const Entry& entry) -> const Entry* {
+    // The patterns that cover `who` are each of its prefixes with '*', and last `who` itself.
     for (size_t size = 0; size <= entry.who.size() + 1; ++size) {
       const auto found =
           by_who.find(size > entry.who.size() ? entry.who : entry.who.substr(0, size) + "*");
@@ -147,6 +150,8 @@ Status AccessRules::FindMistakes(const std::vector<ConfigSection>& sections) con
     };
     std::string lower = entry.who;
     for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    // Names are case-sensitive. If an entry misses by its capitals, the caller may keep his default
+    // rights. That matters for a refusal, and for a person, who may administer by default.
     const bool limits_somebody = entry.may.empty() || lower.find("/person/") != lower.npos;
     if (!CanFitIdentity(entry.who)) {
       add("who", Msg("no certificate can have the name {}", {Quoted(entry.who)}),

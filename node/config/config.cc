@@ -370,6 +370,7 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config) {
 }
 
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) {
+  // The list names the keys and sections that may change. So may all [[repeated]] sections.
   NodeConfig before = running;
   return KeepFixed(
       NodeTables(&before), NodeTables(next),

@@ -271,6 +271,7 @@ class Tls {
     if (authorities.ok()) NoteRevocations(*authorities);
     Status own = LoadPair(authorities);
     if (!authorities.ok() || certificate_.empty()) return own;
+    // The file replaces the CAs in use only if it has the issuer of this program's certificate.
     if (own.ok() || !IssuerKeyId(certificate_, *authorities).empty()) {
       trust->SetCas(*authorities);
       if (std::exchange(whole_cas_, *authorities) != *authorities) SplitCas();
@@ -433,7 +434,7 @@ std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(
     const std::shared_ptr<grpc::AuthMetadataProcessor>& access) {
   if (!Current()) return grpc::InsecureServerCredentials();
   tls::TlsServerCredentialsOptions options(Current()->ProviderOfServer());
-  Current()->Configure(&options, false);
+  Current()->Configure(&options, /*of_client=*/false);
   options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
   std::shared_ptr<grpc::ServerCredentials> credentials = tls::TlsServerCredentials(options);
   if (access) credentials->SetAuthMetadataProcessor(access);
@@ -445,7 +446,7 @@ std::shared_ptr<grpc::ChannelCredentials> MakeChannelCredentials(
   if (!Current()) return grpc::InsecureChannelCredentials();
   tls::TlsChannelCredentialsOptions options;
   options.set_certificate_provider(Current()->ProviderOfChannel(institution));
-  Current()->Configure(&options, true);
+  Current()->Configure(&options, /*of_client=*/true);
   return tls::TlsCredentials(options);
 }
 

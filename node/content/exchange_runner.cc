@@ -224,6 +224,7 @@ uint64_t ExchangeRunner::Ensure(const std::string& log, std::vector<Digest> dige
   const uint64_t id = next_id_++;
   waiting_[id] = {.log = log, .done = std::move(done), .claim = claim};
   lock.Unlock();
+  // Stop may have answered its waiters already. The job below then finds no entry, if it runs.
   if (stopping_) Finish(id, RunnerStopped());
   workers_.Run([this, id, log, urgency, claim, digests = std::move(digests)] {
     const Status begun = BeginEnsure(id, log, digests, urgency, claim);
@@ -346,6 +347,7 @@ void ExchangeRunner::NoteForAbandons(blob::Event* event) {
   auto& abandon = std::get<blob::Abandon>(received->message);
   if (!engine_->Holds(abandon.log)) return;
   const auto statuses = engine_->ReadStatus(abandon.log);
+  // `promised_to` is the node that this one accepts as the log's primary.
   if (statuses.ok() && statuses->begin()->second.hard.promised_to == received->peer) {
     blobs_->Abandon(std::exchange(abandon, {}));
   }
@@ -404,6 +406,7 @@ bool ExchangeRunner::FetchSome(const std::string& log, FetchSlots* slots) {
   const FetchStart::Records records{.at_primary = status.primary_last_index,
                                     .here = status.durable_index,
                                     .in_ledger = ledgers_->applied(log).index};
+  // Fetching waits until the records are here, or stop coming. Only they show the newest files.
   if (!starts_[log].MayFetch(records, MonoUs())) return false;
   const auto first = slots->find(sources.front());
   const size_t share = std::min(kFetchShare, first->second);

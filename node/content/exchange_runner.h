@@ -4,6 +4,10 @@
 // chunks for it. The runner connects the exchange with the engine, the store of chunks, the ledgers
 // and the links.
 //
+// An *Ensure* waits until enough mirrors hold some chunks. A *claim* names the uploader that has
+// asked for them, and by an *Abandon* that uploader gives them up
+// (replicator/content/chunk_rule.h).
+//
 // Start in this order: engine, store of chunks, ledgers, runner, links. The links call Receive.
 // Stop answers everybody who still waits with kCancelled.
 //

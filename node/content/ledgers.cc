@@ -158,7 +158,8 @@ Status DocumentLedgers::Rewind(const std::string& log, const Applied& /*committe
   const bool doubted = logs_[log].doubted;
   const LedgerPosition at = doubted ? LedgerPosition() : logs_[log].ledger.position();
   lock.Unlock();
-  // Records were repaired, but the ledger had read them before the disk damaged them.
+  // Nothing to undo if the ledger has read every record and still matches the log. That happens
+  // after a repair of records that it had read before the disk damaged them.
   const Result<Digest> root = engine_->store()->RootAt(log, at.index);
   if (at.unreadable == 0 && root.ok() && *root == at.root) return {};
   ASSIGN_OR_RETURN(const LedgerStep step, StepBack(*engine_->store(), log, at));
@@ -268,6 +269,7 @@ Status DocumentLedgers::Take(const std::string& log, LedgerStep step) {
   // reported after the step.
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, step.Chunks()));
   Ledger& ledger = logs_[log].ledger;
+  // The first step of a log also takes the reports that came before the log did.
   if (ledger.position().index == 0) {
     for (auto& [peer, sent] : early_) {
       if (auto early = sent.extract(log)) ledger.Hear(peer, std::move(early.mapped()));
@@ -400,6 +402,7 @@ void DocumentLedgers::SendHolding(const std::string& log, size_t logs_lacking) {
     holding.cancelled = own.cancelled;
     own.send_at_ms = MonoMs() + options_.pause_ms;
     if (own.sent == nullptr || holding != *own.sent) {
+      // All logs that lack documents share `listed_per_s`, so a long report delays the next one.
       const size_t listed = holding.missing.size() * std::max<size_t>(logs_lacking, 1);
       own.send_at_ms += static_cast<int64_t>(listed) * 1'000 / options_.listed_per_s;
       own.sent = std::make_shared<const Holding>(std::move(holding));

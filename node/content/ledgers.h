@@ -7,6 +7,10 @@
 // the store of chunks, so that after a start only new records are read. While chunks may be missing
 // unnoticed (BlobStore::doubtful), the ledgers report no document as whole.
 //
+// A ledger that has *gone back* (a *cut*) has dropped records, as after a truncation of the log.
+// Its *backlog* has the incomplete documents, whose records it reads again to learn their chunks.
+// *Carried* chunks came on a disk, and *give way* (are evicted) when needed data lacks space.
+//
 // Reports of other nodes are not saved. Each node repeats its reports when a link comes up.
 //
 // Thread-safety: every method from any thread; Start and Stop by one.

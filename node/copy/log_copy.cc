@@ -172,6 +172,7 @@ Status LogCopy::TakeGap(std::string_view part) {
   const uint64_t first = ReadBigEndian64(part.substr(1, sizeof(uint64_t)));
   const uint64_t last = ReadBigEndian64(part.substr(1 + sizeof(uint64_t), sizeof(uint64_t)));
   std::string_view edge = part.substr(kGapHeaderBytes);
+  // A tree with `last` leaves has one full subtree for each set bit of that number.
   const size_t edge_bytes = static_cast<size_t>(std::popcount(last)) * sizeof(Digest);
   if (first != records() + 1 || last < first || (!edge.empty() && edge.size() != edge_bytes))
     return damaged;
@@ -291,8 +292,9 @@ Result<bool> LogCopy::CheckAgainst(
   }));
   if (theirs.size() < last) return CopyAheadOfNode();
   if (same_root) return false;
-  // Two logs that share a record share all before it. So either sign shows that the copy is
-  // damaged, and that it is not the last copy of another history.
+  // Two logs that share a record share all before it. So the copy is only damaged if its last
+  // record is the node's, or if it fails its own LOG.end while the node matches that. Otherwise it
+  // may be the last copy of another history.
   if (!same_last && (whole || !same_end)) {
     return Status(Code::kDiverged, Msg("{} holds another history of the log", {records_.path}),
                   kDamagedHint);

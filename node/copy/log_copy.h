@@ -8,7 +8,8 @@
 //   LOG.released  the erasure orders that the maker of the copy has checked, if there are any
 //   LOG.summary   what the next export needs to know of the first two files (copy_summary.h)
 // The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
-// A gap in LOG.records stands for records that no site could read (docs/internals/formats.md).
+// A gap in LOG.records stands for records that no site could read (docs/internals/formats.md). Its
+// *edge* lists the roots of the full Merkle subtrees at its end, from which the tree continues.
 // A later export adds what is new, and an interrupted one continues. LOG.end reveals damage, and
 // then an export rewrites LOG.records. Records refer to chunks by their SHA-256.
 //

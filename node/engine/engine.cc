@@ -144,6 +144,7 @@ void Engine::Post(std::function<void(Now)> run, ReplyFn cancelled) {
   const bool first = jobs_.empty();
   jobs_.push_back({std::move(run), std::move(cancelled)});
   lock.Unlock();
+  // If jobs were waiting, a turn is scheduled already, and takes this one too.
   if (first) loop_->Run([this] { Turn(); });
 }
 
@@ -162,6 +163,7 @@ void Engine::Turn() {
     if (!waiting_.contains(ticket)) continue;
     OnReply(log, {.ticket = ticket, .status = WhyWaiting(log, ticket, now)});
   }
+  // The timer is only ever moved to an earlier time. INT64_MAX: none is set.
   if (pump_.next_tick_ms() >= tick_ms_) return;
   tick_ms_ = pump_.next_tick_ms();
   loop_->Cancel(tick_timer_);
@@ -241,6 +243,7 @@ void Engine::OnReply(const std::string& /*log*/, const Reply& reply) {
     ++refused_appends_;
   } else if (waiter.records > 0) {
     append_seconds_.Observe(static_cast<double>(MonoUs() - waiter.since_us) / 1e6);
+    // A retry of a stored append has added nothing.
     if (reply.repeated == nullptr) {
       appended_records_ += waiter.records;
       appended_bytes_ += waiter.bytes;

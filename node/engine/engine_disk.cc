@@ -159,6 +159,7 @@ void CatchUpReader::Serve(const std::string& name, const std::string& log) {
     lock.Lock();
     peer.held += bytes;
     lock.Unlock();
+    // The claim's deleter gives the bytes back to the budget when the link drops the message.
     read.entries.claim = std::shared_ptr<void>(nullptr, [budget = budget_, &peer, bytes](void*) {
       const MutexLock releasing(&budget->mutex);
       peer.held -= bytes;

@@ -158,6 +158,7 @@ void ErasureRunner::Start() {
   unreadable_ = lost_lines.status();
   std::map<std::string, std::map<std::string, std::string>> saved;  // by log
   for (const auto& [name, value] : file_.values()) {
+    // A name in the file is "LOG/NAME"; see Host::Save.
     const size_t slash = name.rfind('/');
     if (slash != name.npos) saved[name.substr(0, slash)][name.substr(slash + 1)] = value;
   }
@@ -250,6 +251,7 @@ Applied ErasureRunner::applied(const std::string& log) const {
 Status ErasureRunner::Apply(const std::string& log, std::span<const RecordView> records,
                             const Applied& end) {
   const bool concerned = std::ranges::any_of(records, [](const RecordView& record) {
+    // Index 0 is a record that is damaged here. It may be anything.
     return record.index == 0 || IsControl(record.kind) || ErasureOrders::Concerns(record);
   });
   const MutexLock lock(&mutex_);

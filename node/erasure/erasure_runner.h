@@ -63,10 +63,10 @@ class ErasureRunner final : public Fold {
   struct Log {
     std::shared_ptr<Host> host;
     Applied applied;
-    bool changed = true;
-    bool busy = true;
+    bool changed = true;  // records that may concern erasures have come since the last poll
+    bool busy = true;     // as the coordinator has said; it is then polled at each turn
     std::vector<Alarm> alarms;
-    bool due = false;
+    bool due = false;  // the wait of an order is over, and its contents are still here
   };
 
   Log& LogOf(const std::string& log) REQUIRES(mutex_);
@@ -82,11 +82,12 @@ class ErasureRunner final : public Fold {
   Mutex file_mutex_;
   ChecksummedMap file_ GUARDED_BY(file_mutex_);
   Status unreadable_ GUARDED_BY(file_mutex_);  // not OK: the file must not be written
-  // The first write removes the signs of damage, so it must void all signatures at once.
+  // Damage to the file voids this node's signatures of erasure orders. The first write removes the
+  // signs of damage, so while this is set, Save does not write, and Start writes all at once.
   bool voiding_ GUARDED_BY(file_mutex_) = false;
 
   mutable Mutex mutex_;  // nobody waits for anything while he holds it
-  CondVar never_;
+  CondVar never_;        // nobody notifies it: AwaitLedger pauses on it
   std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-release"};  // the last member, so that it stops first
 };

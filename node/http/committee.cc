@@ -49,6 +49,7 @@ std::vector<std::string> CommitteePages::LogsOfOffice(const std::string& typed) 
   if (logs.size() == 1) return logs;
   if (std::ranges::count(logs, typed) > 0) return {typed};
   const std::string name = LooseName(typed);
+  // LooseName makes the comparison tolerant of spelling. There too, an id wins over any name.
   const bool is_id = std::ranges::count(logs, name, LooseName) > 0;
   std::erase_if(
       logs, [&](const std::string& log) { return LooseName(is_id ? log : OfficeOf(log)) != name; });
@@ -185,6 +186,7 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
     return {RenderFailure(query, {Code::kUnavailable, Msg("the state of {} is not known", {log})})};
   }
   HideOtherPeers({}, &snapshot);
+  // The node's own errors could name the other offices.
   if (others > 0) HideErrorsOfHub(&snapshot);
   if (request.path == "/") return {RenderStatusPage(snapshot, query, packages)};
   if (request.path == "/package") return {RenderPackage(snapshot, query, packages)};

@@ -153,6 +153,7 @@ RowRemarks LinkRemarks(const NodeSnapshot& node, const std::string& log, const H
 
 RowRemarks PresentRecording(const LogFacts& log, const LogVerdict& verdict, const HtmlPage& page) {
   using enum RecordingState;
+  // The worst state, and among equals the oldest recovery point.
   const auto worst = std::ranges::max_element(log.proof.captures, {}, [](const PartProof& one) {
     return std::pair(RecordingStateOf(one), -one.time_us);
   });
@@ -252,6 +253,7 @@ void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVer
   page->Section(MsgPattern("Last 30 days"),
                 page->Say(MsgPattern("One bar is one day. A high bar means trouble.")) + " " +
                     page->Say(MsgPattern("An outline means missing data.")));
+  // A silent source raises its warning after a third of the limit, too.
   const int64_t late_ms = node.source_silence_ms > 0 ? node.source_silence_ms / 3 : kSourceLateMs;
   StripOfDelays(MeasuredSlots(node, log, kOneMonth, kLinkDelay), kLinkLateMs,
                 MsgPattern("Network between the sites"), LinkRemarks(node, log, *page), page);

@@ -47,6 +47,7 @@ Result<std::set<std::string>> HomesOf(const LogReadContext& context,
 // Leaves only the state of the documents that are recorded in packages of other work units.
 Status ConcealForeign(const LogAccess& access, const std::string& package,
                       std::vector<ShownDocument>* documents) {
+  // By package: whether the reader may see it. One hidden owner makes a document foreign.
   std::map<std::string, bool> allowed = {{kNoPackage, true}, {package, true}};
   for (ShownDocument& document : *documents) {
     const Result<std::set<std::string>> owners = HomesOf(access.context, document);
@@ -102,6 +103,7 @@ Result<LogAccess::Seen> LogAccess::Tenders(uint64_t as_of) const {
 
 Result<TenderInfo> LogAccess::Tender(const std::string& package) const {
   Result<TenderInfo> tender = ReadTender(context, package);
+  // A hidden package gets the same error as a missing one, so that its existence stays hidden.
   if (tender.ok() ? reader.Sees(*tender) : tender.status().code() != Code::kNotFound) return tender;
   return NoSuchPackage(package);
 }

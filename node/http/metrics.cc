@@ -116,9 +116,9 @@ void AddExchange(const MetricGroup& m, const blob::ExchangeCounters& s) {
   m.Counter("exchange_bad_chunks_total", "Chunks that did not match their name.", s.bad_chunks);
 }
 
-// A mirror that lacks the first record of the newest epoch cannot prove that it holds all that it
-// has acknowledged (docs/internals/protocol.md, rule 9). Returns the primary's last index then, and
-// else 0.
+// When a mirror holds less than it has acknowledged, its primary begins a new epoch. So a mirror
+// that has seen an epoch whose first record it lacks cannot prove that it has forgotten nothing.
+// Returns the primary's last index then, and else 0.
 uint64_t MustReach(const ReplicaStatus& s) {
   const bool unproven = s.role == Role::kMirror && s.hard.seen_epoch > s.history.LastEpoch();
   return unproven ? s.primary_last_index : 0;

@@ -37,6 +37,7 @@ class PackagePage : HtmlPage {
     tender_.last_time_us = history_.last_change_us;
     former_ = ShowFormerFiles(access_, *this, history_, documents_);
     takeover_ = TakeoverNews::Of(access_, tender_.package);
+    // `whole_here` says that only a second site is lacking. That is not certain after such a loss.
     if (takeover_.MayLack(tender_)) tender_.whole_here = false;
     const PackageVerdict verdict = access_.Judge(tender_, SitesOfPackage(access_.context, tender_));
     Begin(TextIn(language, verdict.word), TitleOfPackage(tender_),
@@ -57,8 +58,11 @@ class PackagePage : HtmlPage {
  private:
   void VerdictSection(const PackageVerdict& verdict) {
     Verdict(verdict);
+    // The mapping has put its rows into other packages, so there is nothing more to say of this
+    // one.
     if (tender_.regrouped) return EndSection();
     const UploadBacklog backlog = BacklogOf(Captures());
+    // Uploads are merely queued, and nothing has failed. That is no reason to call anybody.
     const bool only_waits = IsBacklog(backlog.cause);
     if (tender_.arriving_documents > 0) Paragraph(TextIn(language, BacklogMsg(backlog)));
     if (tender_.deleted) {
@@ -101,6 +105,7 @@ class PackagePage : HtmlPage {
     const auto lacks = static_cast<size_t>(std::ranges::count_if(documents_, is_lack));
     if (lacks == 0) return;
     Html("<ol>");
+    // DocumentsOf has put the lacking documents first.
     for (size_t i = 0; i < std::min(lacks, kFlawsShown); ++i) {
       Html("<li>{}", {FlawSentence(documents_[i])});
     }

@@ -21,6 +21,8 @@ struct OutageSearch {
   bool has_unassigned = false;
 };
 
+// `outage.left_at` is that last record. `offers`: also search for files whose earlier versions fit
+// their rows better than the newest, which an account does not need.
 Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
                                   const std::string& only, const ReadRules& rules, bool offers,
                                   std::optional<CapturesAsOf> captures = {}) {
@@ -32,6 +34,7 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
       .offers = offers};
   OutageSearch search;
   LocalLogHistory history(access.context.store, access.context.scope, rules);
+  // The packages to search; true: it lacks a document, or may.
   std::map<std::string, bool> packages;
   if (only.empty()) {
     ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));

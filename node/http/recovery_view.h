@@ -2,6 +2,9 @@
 // recovery_view.h — what this site has received from a lost primary site, as one reader may see it:
 // only the packages of his work units, and no hidden names.
 //
+// An *account* here is no login, but a RecoveryAccount: the recovery point, and the files that the
+// recovered rows need and lack. A *shortfall* is all that a takeover would not bring.
+//
 // The searches end at the reader's deadline, which only the status page has.
 //
 // Thread-safety: as LogAccess.

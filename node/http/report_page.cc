@@ -208,6 +208,7 @@ class StatementWriter : PageWording {
                                                  options_.from_us, end_us));
     // Records that only this site holds prove nothing about the other one.
     outage.safe_until_us = std::min(outage.safe_until_us, verdict_.safe_until_us);
+    // No recovery point is known at present. That of an earlier failover still holds.
     if (verdict_.safe_until_us == 0) {
       ASSIGN_OR_RETURN(const auto latest, LatestOutage());
       if (latest && latest->cause == OutageCause::kFailover && latest->as_of <= outage.as_of) {
@@ -233,10 +234,12 @@ class StatementWriter : PageWording {
                    {"safe_until", StatedTime(outage.safe_until_us)}});
     StatementPart what;
     const TakeoverNews takeover = TakeoverNews::Of(access_);
-    // An incident ends just before the takeover does.
+    // The takeover belongs to this outage if the primary was lost (`left_at`), or if the outage
+    // lasted until shortly before it: an incident ends just before the takeover does.
     const bool taken_over =
         found && takeover.found && outage.start_us <= takeover.found->time_us &&
         (outage.left_at != 0 || takeover.found->time_us - kTakeoverEndsUs <= outage.end_us);
+    // The log does not show when SPSE ran again after a takeover, so the signer fills in the end.
     const bool by_person = options_.to_us == 0 && outage.cause != OutageCause::kStated &&
                            (taken_over || outage.cause == OutageCause::kFailover);
     facts_["end_left_to_person"] = by_person;
@@ -443,6 +446,7 @@ class StatementWriter : PageWording {
                       {"unit", tender->unit},
                       {"value", tender->value}});
       if (!staged) continue;
+      // Not null: a tender that was open during the outage has a stage that ends after its start.
       const TenderStage& stage = *tender->StageAt(time_us);
       row.insert(row.end() - 1,
                  stage.name + (stage.name.empty() ? "" : ", ") + DatedTimestamp(stage.ends_us));
@@ -465,6 +469,7 @@ class StatementWriter : PageWording {
     const bool see_all = access_.SeesDetails();
     StatementPart part{.heading = Say(MsgPattern("State when this was made"))};
     part.facts = {{SeverityWord(verdict_.severity, language), Headline(verdict_, see_all)}};
+    // The first committed record of the present primary's epochs; 0: there is none.
     uint64_t index = 0;
     for (const EpochEntry& epoch : log_.history.entries()) {
       const bool present = SamePrimary(epoch.epoch, log_.history.LastEpoch());
@@ -480,7 +485,7 @@ class StatementWriter : PageWording {
           Say(MsgPattern("{} is the primary site since {}"),
               {language == Language::kEnglish ? control.primary : SiteName(control.primary),
                DatedTimestamp(first.time_us)}));
-      // An operator's reason may name any package.
+      // An operator's reason may name any package. Record 1 only creates the log.
       if (see_all && index > 1) {
         part.facts.emplace_back(Say(MsgPattern("Decided by")), WithPlainNames(control.actor));
         part.facts.emplace_back(Say(MsgPattern("Reason given")), WithPlainNames(control.reason));

@@ -67,6 +67,7 @@ class StatusPage : HtmlPage {
         seen_(access_.ok() ? access_->Tenders() : access_.status()),
         takeover_(access_.ok() ? TakeoverNews::Of(*access_) : TakeoverNews()) {
     if (!seen_.ok()) return;
+    // The list is shared, so a package that may have lost a file is replaced by a changed copy.
     for (const TenderInfo*& tender : seen_->tenders) {
       if (!takeover_.MayLack(*tender)) continue;
       doubted_.emplace_back(*tender).whole_here = false;
@@ -211,6 +212,7 @@ class StatusPage : HtmlPage {
       if (!LeadsWithPackages()) OpenTenders();
     }
     const auto calls = access_.ok() ? access_->settings.calls : std::vector<std::string>();
+    // Uploads are merely queued, and nothing has failed. That is no reason to call anybody.
     const bool only_waits = std::ranges::all_of(verdict_.reasons, IsBacklog, &Alarm::cause) &&
                             verdict_.severity == Severity::kWarning;
     if (only_waits && !ForStaff())
@@ -561,6 +563,7 @@ std::optional<HttpAnswer> RenderInTime(const NodeSnapshot& snapshot, const HttpQ
   if (snapshot.from_memory) return std::nullopt;
   reader.wait_ms = std::min(reader.wait_ms, kSearchesMs);
   reader.until_ms = MonoMs() + kSearchesMs;
+  // A call that is late goes on after this request has ended, so it owns copies of all it uses.
   const auto account = reader.account ? std::make_shared<const Account>(*reader.account) : nullptr;
   reader.account = account.get();
   return reader.calls->Call<HttpAnswer>(
@@ -577,6 +580,7 @@ HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query
     return RenderLogOrHub(snapshot, query, packages);
   if (std::optional<HttpAnswer> whole = RenderInTime(snapshot, query, packages))
     return *std::move(whole);
+  // The disk is slow. This page has no catalog and no history, so it reads nothing.
   NodeSnapshot in_memory = snapshot;
   in_memory.delays = nullptr;
   in_memory.recording = nullptr;

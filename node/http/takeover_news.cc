@@ -34,6 +34,7 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
   ASSIGN_OR_RETURN(Shortfall shortfall, ShortfallOf(access, *found->failover, only));
   news->unsure = !shortfall.unknown.empty() || !shortfall.unfinished.empty();
   for (const Spoiled& one : shortfall.spoiled) {
+    // kShrunk: a row has lost a large value, which may be in a file that no rule ties to it.
     if (one.kind == Spoiled::Kind::kShrunk) news->lacking.insert(one.package);
     shortfall.incomplete.push_back({one.package, one.files});
   }
@@ -129,6 +130,8 @@ struct TakeoverParts {
     return {};
   }
 
+  // *Late* data is what the old server holds and the takeover has not brought. A *clone* is a copy
+  // of SPSE's server, such as a training server.
   StatementPart OfLate(const TakeoverHistory& whole, bool of_clones, NewsFacts* list) const {
     const TakeoverHistory history = whole.Part(of_clones);
     StatementPart part{
@@ -247,6 +250,7 @@ Status TakeoverNews::AddParts(const LogAccess& access, const PageWording& wordin
     const int64_t began_us = takeover.until_us.value_or(takeover.time_us);
     if (takeover.time_us < options.from_us || (options.to_us != 0 && began_us > options.to_us))
       continue;
+    // Without `until_us`, it has brought the data up to the very end.
     if (!takeover.until_us && takeover.losses.empty()) continue;
     RETURN_IF_ERROR(parts.OfTakeover(takeover, &statement->parts, &(*facts)["takeovers"]));
   }

@@ -85,6 +85,7 @@ std::string PageWording::SayWorth(const MsgPattern& with, const MsgPattern& with
 
 std::string PageWording::Day(int64_t time_us) const {
   const std::string timestamp = DatedTimestamp(time_us);
+  // Cuts the text after the year. `sizeof` counts one more than the digits, for the leading blank.
   return timestamp.substr(0, timestamp.find(FormatTime(time_us, " %Y ")) + sizeof "2026");
 }
 

@@ -72,6 +72,8 @@ Status EpochConverter::Convert(Record* record) {
   if (IsOldControl(*record)) {
     ASSIGN_OR_RETURN(const std::string primary, ConvertControl(record));
     const uint64_t number = NumberOfOld(record->epoch);
+    // The same number means the same primary, which has restarted or changed the configuration.
+    // That takes the next count. The check refuses a step back, and an overflow of either field.
     const bool goes_on = current_ != 0 && number == NumberOfOld(old_);
     const uint64_t next = goes_on ? current_ + 1 : MakeEpoch(number, DirectoryOfNode(primary));
     if (next <= current_ || EpochNumber(next) != number || (goes_on && EpochCount(next) == 0)) {
@@ -87,6 +89,8 @@ Status EpochConverter::Convert(Record* record) {
   return {};
 }
 
+// The count is the lowest 20 bits in both formats. The primary is not known here, so its directory
+// is 0. That does no harm, because a quarantined record never enters the log's history of epochs.
 Status EpochConverter::ConvertQuarantined(Record* record) {
   record->epoch = MakeEpoch(NumberOfOld(record->epoch), 0) + EpochCount(record->epoch);
   return IsOldControl(*record) ? ConvertControl(record).status() : Status();
@@ -104,13 +108,17 @@ HardState EpochConverter::Convert(const Promises& promises, uint64_t last_index)
   const HardState& old = promises.hard;
   HardState hard = old;
   hard.promised_epoch = ConvertPromised(old.promised_epoch, old.promised_to);
+  // Only the promise names a node. It is the primary of the seen epoch if the numbers agree.
   const bool same = NumberOfOld(old.seen_epoch) == NumberOfOld(old.promised_epoch);
   hard.seen_epoch = ConvertPromised(old.seen_epoch, same ? old.promised_to : "");
-  // This node holds less than it has acknowledged, so it must not prove a failover complete. Today
-  // such a node has seen an epoch whose records it lacks (docs/internals/protocol.md, rule 9).
+  // A node that holds less than it has acknowledged must not prove a failover complete. Today that
+  // is expressed by a seen epoch beyond its records, which makes Enough (replicator/core/enough.cc)
+  // raise a doubt. An empty log has no epoch whose count could be raised, and any epoch that it has
+  // seen is beyond its records already.
   if (last_index != 0 && promises.must_reach > last_index) {
     hard.seen_epoch = std::max(hard.seen_epoch, current_ + 1);
   }
+  // A replica requires seen_epoch <= promised_epoch.
   hard.promised_epoch = std::max(hard.promised_epoch, hard.seen_epoch);
   return hard;
 }

@@ -6,6 +6,9 @@
 // directories. Each site converts its log alone, and all must arrive at the same bytes. So a
 // converted directory gets an identity that follows from its node's name, which every site knows.
 //
+// Today's epoch is a number, the directory of its primary, and a count: 24, 20 and 20 bits, from
+// high to low (replicator/log/epoch_history.h). So `epoch + 1` is the same primary's next count.
+//
 // Pure.
 #pragma once
 

@@ -127,6 +127,7 @@ void ItemConverter::Survey(const Record& record) {
     within_copy_ = false;
   } else if (name.kind == ItemKind::kTransactionPart) {
     const OldJson marker = ObjectOf(record);
+    // A copy of the database is written like one transaction, with `xid` 0.
     within_copy_ = marker.contains("xid") && marker["xid"] == 0;
   }
 }

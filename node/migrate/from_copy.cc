@@ -113,6 +113,8 @@ Result<merkle::Frontier> HeldPart(const RestoreJob& job, const RocksStore& store
     return Status();
   }));
   ASSIGN_OR_RETURN(const Digest root, store.RootAt(log->name, common));
+  // `continues`: an earlier restore has not ended. A restore writes the hard state last, so a log
+  // without one was left by it, and must be a prefix of this copy.
   const bool interrupted = continues && held.hard == HardState();
   if (copied.Root() != root || (interrupted && held.last_index > common)) {
     return Status(Code::kExists,
@@ -233,7 +235,7 @@ Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLo
                      HeldPart(job, *store, continues, &log).Prepend(Msg("nothing was restored")));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<BlobStore> chunks, job.open_chunks());
-  // A node can start with a part of the contents.
+  // A node can start with a part of the contents, so only a restore of records needs the marker.
   const bool marks = continues || std::ranges::any_of(
                                       *logs, [](const CopiedLog& log) { return !log.own_records; });
   if (marks) RETURN_IF_ERROR(WriteFile(marker, "kembard --restore has not ended.\n"));

@@ -149,6 +149,7 @@ Status ReplaceFormat1(const format1::Conversion& conversion) {
 }  // namespace
 
 Status CheckNodeOf(const std::string& dir, const std::string& node) {
+  // ReadFormat reads any key that the part names.
   Part names = LogPart(dir);
   names.key = keys::NodeKey("node_name");
   const Result<std::string> owner = ReadFormat(names);

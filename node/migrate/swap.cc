@@ -79,6 +79,8 @@ Status BeginSwap(const std::string& dir) {
   return RenameDurably(dir + kCurrent, OldStoreIn(dir) + kCurrent);
 }
 
+// The old CURRENT stays in format-1/ for good, so it only shows that a swap has begun. The swap
+// lasts while converted/ exists, or before that, while converting/ does and DATA has no CURRENT.
 bool IsSwapping(const std::string& dir) {
   return IsThere(OldStoreIn(dir) + kCurrent) &&
          (IsThere(MovedStoreIn(dir)) || (IsThere(NewStoreIn(dir)) && !IsThere(dir + kCurrent)));

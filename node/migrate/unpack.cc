@@ -35,6 +35,7 @@ Status CheckAllPacksAreHere(const ChunkIndex& index, const std::vector<PackInfo>
 
 Status UnpackEntry(ChunkIndex* index, const blob::ChunkId& chunk, std::string_view content) {
   ASSIGN_OR_RETURN(const auto before, index->Find(chunk));
+  // A chunk that the index lacks may never get a record, so it gets a lease (chunk_rule.h).
   if (!before) index->MarkUnnamed(chunk);
   index->Change(chunk, before, ChunkLocation{.size = content.size()});
   index->Add([&](rocksdb::WriteBatch* batch) {
