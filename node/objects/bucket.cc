@@ -34,7 +34,7 @@ Result<std::string> Md5Header(std::string_view body) {
   return "Content-MD5: " + std::string(reinterpret_cast<const char*>(base64.data()));
 }
 
-// "2027-01-01T00:00:00Z". Not all servers keep the fraction of a second.
+// "2027-01-01T00:00:00Z". Not all servers keep the fraction of a second, so the time is rounded up.
 std::string LockTime(int64_t time_us) {
   const std::string exact = JsonTime(time_us + 999'999);
   return exact.substr(0, exact.find('.')) + "Z";
@@ -59,8 +59,9 @@ Status TurnPage(const Page& page, std::set<std::string>* begun,
     query->erase(name);
   const std::string& place = versions ? page.next.key : page.next_token;
   if (const size_t lost = place.find(kLostCharacter); lost != std::string::npos) {
-    // Whoever has the S3 key could hide all objects behind such a place. The lost character sorts
-    // either before or after all that Put takes, so both are tried.
+    // The page ends at a key that XML cannot hold, so the exact marker is unknown. Whoever has the
+    // S3 key could hide all objects behind it. The lost character sorts either before or after all
+    // that Put takes, so both bounds are tried: ',' and U+10FFFF.
     for (const char* bound : {",", "\xF4\x8F\xBF\xBF"}) {
       const std::string after = place.substr(0, lost) + bound;
       if (!begun->insert(after).second) continue;
@@ -97,6 +98,7 @@ class Bucket final : public ObjectStore {
     RETURN_IF_ERROR(Call(Msg("write"), request, [&](Answer& answer) {
       // Without an ETag, whoever has said "200" has stored nothing.
       if (!IsSuccess(answer) || answer.etag.empty()) return Refusal(answer, locks);
+      // "null" is S3's version id without versioning, and object lock needs versioning.
       version = answer.version == "null" ? "" : answer.version;
       return locks && version.empty() ? NoObjectLock() : Status();
     }));
@@ -118,6 +120,7 @@ class Bucket final : public ObjectStore {
       if (answer.status == 416) return {};  // the object ends before the range
       if (answer.status / 100 != 2 || answer.etag.empty()) return Refusal(answer, false);
       if (answer.cut && size > kObjectBytesMax) return ObjectTooLarge(name.key);
+      // With a status other than 206, the server has ignored the range and sent the whole object.
       const bool fits = answer.status == 206 ? answer.content_range.starts_with("bytes " + from)
                                              : offset == 0 || answer.body.empty();
       if (answer.cut || !fits)

@@ -114,6 +114,7 @@ std::string NextKey(const Element& root, bool encoded) {
 }
 
 // Servers write the characters of a key into a listing even if XML cannot hold them.
+// Each becomes kLostCharacter: a reference such as "&#x1F;", and U+FFFE and U+FFFF.
 std::string WithoutForbiddenCharacters(std::string_view xml) {
   const std::string plain = PlainLine(xml);
   std::string out;

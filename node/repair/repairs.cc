@@ -49,6 +49,7 @@ Repairs::Log& Repairs::LogOf(const std::string& log) {
 
 // ---- The file ----------------------------------------------------------------------------------
 
+// The file has a line with `count_`, and then a line `"LOG" FIRST LAST` for each damaged range.
 void Repairs::Load() {
   const Result<std::string> text = LoadSmallFile(options_.dir + kDamageFile);
   saved_ = text.ok() ? *text : "";
@@ -292,7 +293,8 @@ Status Repairs::Name(const std::string& name, Log* log) {
   log->packages = std::move(packages);
   log->unnamed = !records.empty() && (!gaps.empty() || !needs.ok());
   log->rename = false;
-  // Other records may concern the same packages. A new set tells the counter to read them again.
+  // Other records may concern the same packages. The package counter compares these sets as
+  // pointers, so a new one tells it to read them again.
   const auto reported = ledgers_->Documents(name).damaged;
   if (reported != nullptr && records != log->named_records) {
     ledgers_->SetDamaged(name, std::make_shared<const std::set<std::string>>(*reported));
@@ -439,7 +441,7 @@ DamageReport Repairs::ReportOf(const std::string& name, const Log& log) {
     if (report.packages.size() == kReportedPackagesMax) break;
     report.packages.push_back(ReadableText(package));
   }
-  if (unknown) packages.insert("");
+  if (unknown) packages.insert("");  // any package may be damaged
   const auto before = ledgers_->Documents(name).damaged;
   if (records.empty()) {
     ledgers_->SetDamaged(name, nullptr);

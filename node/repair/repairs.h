@@ -134,7 +134,7 @@ class Repairs {
   BlobStore* const blobs_;
   DocumentLedgers* const ledgers_;
   std::atomic<bool> stopping_ = false;
-  std::atomic<bool> must_survey_ = false;
+  std::atomic<bool> must_survey_ = false;  // DATA/damage was lost, so all records must be read
   std::atomic<uint64_t> count_ = 0;
 
   // Only the thread of `thread_` uses these.
@@ -146,7 +146,7 @@ class Repairs {
   int64_t report_at_ms_ = 0;
   int64_t documents_at_ms_ = 0;
   uint64_t failed_checks_ = 0;
-  bool has_evidence_ = true;
+  bool has_evidence_ = true;  // copies of damaged files may be on the disk
 
   mutable Mutex mutex_;
   std::set<std::string> able_ GUARDED_BY(mutex_);

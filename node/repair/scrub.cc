@@ -23,6 +23,7 @@ constexpr std::chrono::milliseconds kScrubAfterError{1'000};
 
 }  // namespace
 
+// A pass is planned to take a third of `every_s`. It is late at an age of three quarters of it.
 uint64_t ScrubRate(uint64_t bytes, int64_t every_s, int64_t age_s) {
   const uint64_t planned = std::max(3 * bytes / static_cast<uint64_t>(every_s), kScrubRateMin);
   return 4 * age_s >= 3 * every_s ? std::max(2 * planned, kScrubRateLate) : planned;
@@ -63,6 +64,7 @@ void Scrub::Stop() {
 // After an error, the next start begins at an earlier place.
 void Scrub::Save() {
   std::ostringstream text;
+  // With the "x", even an empty `place_` is read back as a word.
   text << scrubbed_us_ << ' ' << begun_us_ << ' ' << part_ << ' ' << index_ << " x" << ToHex(place_)
        << '\n';
   const Status saved = SaveSmallFile(options_.dir + kScrubFile, text.str());
@@ -148,7 +150,7 @@ Status Scrub::StepInRecords() {
   return {};
 }
 
-// Time that was not used is not saved up.
+// A token bucket: at most 100 ms of unused time are saved up. False: the scrub is stopping.
 bool Scrub::Wait(size_t bytes) {
   const int64_t age_s = (WallUs() - scrubbed_us_) / 1'000'000;
   const uint64_t rate = ScrubRate(bytes_, options_.every_s(), age_s);

@@ -38,6 +38,7 @@ void SpotChecks::Ask() {
   }
 }
 
+// `held` is the last committed record that the mirror has acknowledged.
 void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, uint64_t held) {
   SpotCheck question;
   {
@@ -70,7 +71,8 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
   send_(mirror, log, question);
 }
 
-// A mirror with a shorter wait has erased a content before this node does.
+// A mirror with a shorter wait erases a content before this node does. So it need not hold a chunk
+// if all documents with that chunk may be erased.
 bool SpotChecks::MustHold(const std::string& log, const Digest& chunk) const {
   const Result<std::vector<uint64_t>> documents = blobs_->DocumentsWith(log, chunk);
   return documents.ok() && !std::ranges::all_of(*documents, [&](uint64_t put) {
@@ -82,6 +84,8 @@ SpotCheck SpotChecks::Choose(const std::string& log, const std::string& mirror,
                              uint64_t held) const {
   std::random_device device;
   SpotCheck question{.index = std::uniform_int_distribution<uint64_t>(1, held)(device)};
+  // A random digest picks the chunk. It is asked for only if the mirror has reported that it holds
+  // the chunk's document.
   const auto chunk = blobs_->NamedChunk(log, RandomBytes(std::tuple_size_v<Digest>));
   const PeerHoldings holdings = ledgers_->HoldingsOfPeers(log);
   const auto holding = holdings.find(mirror);

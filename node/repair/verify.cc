@@ -157,6 +157,7 @@ class Verifier {
     std::erase_if(epochs, [this](const EpochEntry& epoch) {
       return epoch.first_index > range_.commit_index;
     });
+    // `control_` comes from committed records only, so a later control record cannot be compared.
     const bool newer = kept->control_index > range_.commit_index;
     if (epochs == epochs_ && (newer || kept->control == control_)) return;
     Error(
@@ -225,6 +226,7 @@ class Verifier {
       if (stopped_) return;
       if (!trouble.empty() && bad++ == 0) first = trouble;
     }
+    // The content may have been erased while its chunks were read.
     if (bad == 0 || range_.is_erased(index)) return;
     if (bad > 1) {
       first = Msg("{} (and {} more of its {} {chunk|chunks})",
@@ -296,8 +298,8 @@ class Verifier {
   uint64_t error_count_ = 0;
   std::vector<std::string> errors_;
   bool stopped_ = false;
-  bool unreadable_ = false;
-  bool cut_ = false;
+  bool unreadable_ = false;  // a record is damaged, so what the records say is incomplete
+  bool cut_ = false;         // the log was truncated meanwhile, so differences prove nothing
 };
 
 }  // namespace

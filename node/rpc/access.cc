@@ -120,6 +120,8 @@ grpc::Status AccessControl::Process(const InputMetadata& metadata, grpc::AuthCon
   }
   const Result<Right> right = RightFor(method);
   AccessDecision verdict = right.ok() ? Judge(*caller, {.right = *right}) : AccessDecision();
+  // The right `report` also admits to Append and AppendStream. AccessGate::LogToAppend and
+  // CheckAuthors then limit the sources and items.
   if (!verdict.allowed && method.starts_with("/kembar.v1.Log/Append") && right.ok()) {
     verdict = Judge(*caller, {.right = Right::kReport});
   }

@@ -288,7 +288,7 @@ class AdminService final : public v1::Admin::Service {
       PromoteRequest order{.epoch = request->epoch()};
       RETURN_IF_ERROR(FromProto(request->control(), &order.state).Prepend(Msg("control")));
       order.state.actor = gate_.Actor(*call, order.state.actor);
-      order.state.approved_by.clear();
+      order.state.approved_by.clear();  // only this node says who has approved
       if (request->signed_order().size() > kSignedOrderBytesMax) {
         return kembar::Status(Code::kInvalid, Msg("signed_order: too long"));
       }
@@ -302,6 +302,8 @@ class AdminService final : public v1::Admin::Service {
         }
       }
       NoteOrder(*call, log, order.epoch, parts_.node);
+      // A person of this site who accepts a loss has chosen this node's history. That ends the
+      // alarms about signed checkpoints of another one.
       const bool chooses_history = order.state.lossy && CheckOwnPerson(*call, {}).ok();
       RETURN_IF_ERROR(Order(*call, log, std::move(order), response));
       if (chooses_history) SettleSignatures(log);
@@ -313,6 +315,7 @@ class AdminService final : public v1::Admin::Service {
                        v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       const Act act = request->remove() ? Act::kRemoval : Act::kLoss;
+      // With `ask`, the caller gives no approval, and only asks whether another person has.
       if (request->ask() || !gate_.knows_callers()) return SecondPerson(*call, log, act).status();
       ASSIGN_OR_RETURN(const Identity caller, CertifiedPeer(*call->auth_context()));
       if (caller.kind != Identity::Kind::kPerson) {

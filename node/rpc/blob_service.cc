@@ -59,14 +59,17 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     parts.server->Serve<EnsureCall>(this, &BlobService::RequestEnsure, &BlobService::OnEnsure);
   }
 
-  // The caller's name is mixed in, so that nobody can give up the chunks of somebody else.
+  // A claim says which upload needs a chunk, so that Abandon can free it. The caller's name is
+  // mixed in, so that nobody can give up the chunks of somebody else. The result is odd, so it is
+  // neither 0 (no uploader) nor kCarrier.
   blob::UploadClaim ClaimOf(const grpc::ServerContextBase& call, const v1::UploadClaim& in) const {
     if (in.uploader() == 0) return {};
     const Digest mixed = Sha256({std::to_string(in.uploader()), "/", parts.gate->Actor(call, "")});
     return {ReadBigEndian64(AsBytes(mixed)) | 1, in.run(), in.round()};
   }
 
-  // Only for Missing and Put. Who calls Ensure relies on his chunks, so they must not give way.
+  // kCarrier is the uploader of `import contents`, whose chunks come on a carried disk and may be
+  // evicted. Only for Missing and Put: the caller of Ensure relies on his chunks.
   blob::UploadClaim ClaimOrCarrier(const grpc::ServerContextBase& call,
                                    const v1::UploadClaim& in) const {
     return in.uploader() == kCarrier ? blob::UploadClaim{kCarrier} : ClaimOf(call, in);
@@ -96,8 +99,8 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       }
       const blob::UploadClaim claim = ClaimOrCarrier(*call, request->claim());
       ASSIGN_OR_RETURN(std::vector<Digest> digests, parts.blobs->PutAsked(log, chunks, claim));
-      // After a small Put, the caller's Ensure comes at once. A carried disk may have foreign
-      // files.
+      // Large uploads travel to the mirrors early. After a small Put, the caller's Ensure comes at
+      // once and does that. A carried disk may have foreign files, so its chunks are not offered.
       if (bytes > kChunkBytesMax && claim.uploader != kCarrier) {
         parts.runner->OfferAhead(log, std::move(digests), claim);
       }
@@ -130,6 +133,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       response->set_checked_to(checked_to);
       for (const Digest& digest : digests) {
         ASSIGN_OR_RETURN(const std::vector<uint64_t> uses, parts.blobs->DocumentsWith(log, digest));
+        // 0: no record up to `checked_to`, the end of the saved ledger, lists the chunk.
         response->add_indices(uses.empty() || uses.front() > checked_to ? 0 : uses.front());
       }
       return Status();
@@ -146,6 +150,8 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
                                                                parts.engine->CommitIndex(log)));
       for (const Digest& digest : digests) {
         ASSIGN_OR_RETURN(const std::vector<uint64_t> puts, parts.blobs->DocumentsWith(log, digest));
+        // `ordered` has the puts that orders to erase name, and their chunks. One put outside these
+        // orders is enough to make a chunk needed.
         if (std::ranges::any_of(puts, [&](uint64_t put) { return !ordered->puts.contains(put); })) {
           response->add_needed(std::string(AsBytes(digest)));
         } else if (ordered->chunks.contains(digest)) {

@@ -84,7 +84,8 @@ class CheckpointsService final : public v1::Checkpoints::Service {
       out->set_kept(FormatKeptCheckpoints(kept));
     }
     for (const NoteKey& key : notary_->Keys(log)) out->add_keys(FormatNoteKey(key));
-    // A caller that does not know of handed keys would take them for this site's own word.
+    // Handed keys come from other sites, with their old checkpoints. A caller that does not ask for
+    // them would take them for this site's own word.
     if (!request.with_handed()) return {};
     for (const auto& [key, site] : notary_->HandedKeys(log)) {
       v1::HandedKey* const handed = out->add_handed_keys();

@@ -92,6 +92,8 @@ Status DecompressFrames(const v1::Entries& in, FrameBatch* out) {
   return {};
 }
 
+// Records that the sender's disk has lost become empty frames, except for control records. `edge`
+// has the hashes on the Merkle tree's right edge after them: at most one for each of 64 levels.
 Status ReadGap(const v1::LostFrames& in, FrameBatch* out) {
   const std::string_view edge = in.edge();
   if (in.count() == 0 || in.count() > kLostRecordsMax || !out->frames.empty() || edge.empty() ||
@@ -104,6 +106,7 @@ Status ReadGap(const v1::LostFrames& in, FrameBatch* out) {
   out->frames.resize(in.count());
   for (const std::string& frame : in.controls()) {
     const Result<RecordView> record = ViewRecord(frame);
+    // An index before `first_index` wraps around, and is refused too.
     if (!record.ok() || record->index - out->first_index >= in.count()) {
       return {Code::kInvalid, Msg("lost: a control record is malformed, or is not one of them")};
     }
@@ -525,6 +528,7 @@ Status ParseFromPacket(const std::string& bytes, v1::LinkMessage* out) {
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(bytes.data()),
                                             static_cast<int>(bytes.size()));
   int64_t left = kMessageElementsMax;
+  // An element takes at least two bytes, so a short message needs no count.
   const bool has_few = bytes.size() <= 2 * kMessageElementsMax ||
                        CountElements(&in, *v1::LinkMessage::descriptor(), &left);
   if (!has_few || !out->ParseFromString(bytes)) {

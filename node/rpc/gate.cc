@@ -134,9 +134,11 @@ Result<std::string> AccessGate::LogToAppend(const grpc::ServerContextBase& call,
     const bool appends = Allows(call, {.right = Right::kAppend});
     ASSIGN_OR_RETURN(log, Log(call, appends ? Right::kAppend : Right::kReport, asked));
   }
+  // The right `report` is enough for a source of reports; CheckAuthors then limits its items.
   if (!IsForReports(source) || !Allows(call, {.right = Right::kReport, .log = log})) {
     RETURN_IF_ERROR(Check(call, {.right = Right::kAppend, .log = log, .source = source}));
   }
+  // A person's source is "kembarctl/" and a name, which must be that of the certificate.
   if (access_ == nullptr || !source.starts_with(kPersonSource)) return log;
   if (source.substr(std::string_view(kPersonSource).size()) == CallerOf(call)) return log;
   ReportRefusal(RefusalKind::kCall, CallerOf(call), "no right to append as " + source);

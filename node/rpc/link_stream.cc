@@ -96,6 +96,7 @@ void LinkStream::Open() {
 }
 
 // An older peer's pings wait behind a large message, so the bytes of that message count instead.
+// Mark sets the count of received bytes from which HasReceived measures.
 void LinkStream::WatchConnection() {
   lateness_.NoteRoundTrip(connection_->RoundTripUs());
   const int64_t ping_ms = links_->options_.ping_ms;
@@ -106,6 +107,7 @@ void LinkStream::WatchConnection() {
 
 void LinkStream::OnTimer() {
   if (was_link()) WatchConnection();
+  // Without a read under way the inbox is full, and the silence is not the peer's fault.
   if (reading_ && SilenceMs() > links_->options_.silence_ms + lateness_.ms()) {
     Close({Code::kTimeout, Msg("nothing heard for {} ms", {SilenceMs()})});
     if (connection_) connection_->Break();
@@ -130,6 +132,7 @@ void LinkStream::Close(const Status& why) {
   SendGathered();
   queue_ = Queue({});
   if (const auto endpoint = std::exchange(endpoint_, nullptr)) endpoint->Cut();
+  // Whether a reason is still to be sent or read. A dialler gets one only if the peer has ended.
   const bool last_word = dialled() ? peer_ended_ : why.code() != Code::kTimeout;
   const auto now = EventLoop::Clock::now();
   SetTimer(last_word ? now + kLastWordWait : now,
@@ -242,7 +245,8 @@ void LinkStream::WriteWholeMessages() {
   const Queue::Item* next = queue_.Next(catch_up_may_go);
   if (next == nullptr) return;
   writing_ = true;
-  // One write takes one large message, or many small ones.
+  // One write takes one large message, or many small ones. The kinds from kCatchUp on are bulk
+  // data, and may only begin a write.
   std::vector<Queue::Item> items;
   size_t bytes = 0;
   do {

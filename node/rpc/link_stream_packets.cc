@@ -71,7 +71,9 @@ void LinkStream::SendGathered() {
   if (std::exchange(gathers_, false)) connection_->Gather(false);
 }
 
-// A heartbeat cannot pass what has left before it. Returns whether one may be held up like that.
+// A heartbeat cannot pass what has left before it. Returns whether one may be held up like that:
+// bytes have arrived since the last whole message, or since the oldest unacknowledged packet left.
+// After half a ping period the engine is told, so that it does not take the delay for silence.
 bool LinkStream::ReportBusyLink() {
   if (!endpoint_) return false;
   // What arrives has left the peer before it got the oldest packet that it has not acknowledged.

@@ -163,7 +163,8 @@ void Links::OnEnd(const Stream& stream, const Status& why) {
   if (peer.dialling == stream) peer.dialling.reset();
   // Only a new connection shows certificates that were renewed. A silent one may be dead.
   if (why.code() == Code::kDenied || why.code() == Code::kTimeout) peer.channel.reset();
-  // Its institution may be another one, or not known yet. The next dial tells what is wrong.
+  // kMisfit: the peer's certificate does not fit the CAs of its institution, which may be another
+  // one, or not known yet. One more dial, which trusts all CAs, tells what is wrong.
   if (stream->dialled() && why.cause() == Cause::kMisfit && !peer.link &&
       !std::exchange(peer.needs_all_cas, true)) {
     peer.channel.reset();
@@ -188,6 +189,8 @@ bool Links::MayReplicate(const Identity& peer, const std::string& log) const {
          options_.access->Judge(peer, {.right = Right::kReplicate, .log = log}).allowed;
 }
 
+// A link within its equal share always passes. Beyond that it may use what the others leave, and
+// the parts that are kept for cut links are given up first.
 Status Links::MakeSpaceFor(const link::Endpoint& endpoint) {
   if (endpoint.receiver().parts_bytes() <= kAllPartsBytesMax / peers_.size()) return {};
   const auto all_fit = [this] {
@@ -336,7 +339,8 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
                                      "clock of {} and start it once with --rebuild)",
                                      {name, FormatTime(hello.created_us()), name})};
   }
-  if (IsStandIn(known.uuid)) return {};  // the real disk is mounted again
+  // A stand-in is a directory that was made on an empty mount point. Now the real disk is back.
+  if (IsStandIn(known.uuid)) return {};
   if (known.uuid.empty() || known.created_us > latest_us || hello.created_us() > known.created_us) {
     return {};
   }
@@ -351,6 +355,7 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
 Status Links::CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& hello) const {
   const std::string& name = hello.node();
   const Stream& link = peers_.at(name).link;
+  // A link that has missed two pings does not count as alive, and any new stream may replace it.
   if (!link || link->SilenceMs() >= 2 * options_.ping_ms) return {};
   if (link->hello().run() != hello.run()) {
     return {Code::kPrecondition, Msg("two programs run as node {} at the same time, with the "
@@ -400,7 +405,8 @@ bool Links::NoteFailure(const std::string& name, const Status& why) {
   return !stopping_ && why.code() != Code::kExists;
 }
 
-// A peer that merely restarts is back before the pauses have grown to their longest.
+// The address is probed only when the backoff is at its maximum, because a peer that merely
+// restarts is back before that.
 void Links::ExplainFailedDial(Peer* peer, const Status& why) {
   if (stopping_ || !peer->listed || why.code() == Code::kExists) return;
   const std::string& address = peer->config.address;
@@ -409,7 +415,7 @@ void Links::ExplainFailedDial(Peer* peer, const Status& why) {
     return;
   }
   if (peer->backoff_ms < kBackoffMaxMs || MonoMs() < peer->probe_at_ms) return;
-  peer->probe_at_ms = INT64_MAX;
+  peer->probe_at_ms = INT64_MAX;  // no second probe until this one has ended
   probes_.Run([this, peer, why, address] {
     const Status probed = ProbeAddress(address, kDialProbeWait, stop_probes_.get_token());
     const bool explains = !probed.ok() && probed.code() != Code::kInvalid;

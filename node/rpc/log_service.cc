@@ -205,6 +205,8 @@ class AppendStream final : public AsyncCall {
   void Answer() {
     if (pending_.empty() && no_more_) return End(grpc::Status::OK);
     v1::AppendResponse response;
+    // In this loop `writing_` says that `response` has its first reply. Further ones go into
+    // `more`. A failure waits for the next call, so that the replies before it are still sent.
     while (!pending_.empty() && pending_.front().reply && (grouped_ || !writing_)) {
       const Pending& next = pending_.front();
       if (!next.reply->status.ok()) {
@@ -380,7 +382,7 @@ class ReadCall final : public AsyncCall {
   uint64_t batch_first_ = 0;  // where the batch in memory with record next_ begins; 0: not known
   size_t batch_bytes_ = kFirstBatchBytes;
   uint64_t wait_id_ = 0, pause_id_ = 0;
-  bool gathers_ = false;
+  bool gathers_ = false;  // the client wants a pause whenever it has all committed records
   bool cancelled_ = false;
 };
 

@@ -26,7 +26,8 @@ Status DescribeGap(const ServiceParts& parts, const std::string& log, uint64_t f
 Status AddUnindexed(const ServiceParts& parts, const std::string& log, uint64_t as_of,
                     const v1::ListItemsRequest& request, v1::ListItemsResponse* out);
 
-// As ReadStandIn (local_log_history.h), and describes the damaged version in `lost`.
+// Returns the *stand-in* of a damaged version: the newest older one that can be read. kNotFound:
+// there is none, or a deletion comes first. It describes the damaged version in `lost`.
 Result<Record> ReadStandIn(const Store& store, const std::string& log, const ItemVersion& version,
                            v1::LostItem* lost);
 

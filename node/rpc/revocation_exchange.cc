@@ -86,6 +86,7 @@ void RevocationExchange::FollowFiles() {
   const MutexLock lock(&mutex_);
   for (auto& [name, peer] : peers_) peer.needs_verdicts = peer.list != nullptr;
   if (list == own_.revocations && certificate_ == own_.certificate) return;
+  // An answer names its list by this id. With the clock in it, a restart does not use an id again.
   own_ = {std::max(own_.id + 1, static_cast<uint64_t>(WallUs())), std::move(list), certificate_};
   if (!is_first) send_at_ms_ = MonoMs() + kRevocationsSettleMs;
 }

@@ -67,7 +67,8 @@ class RevocationExchange {
   std::string file_;
   std::string certificate_, cas_;  // as they were last read
   RevocationReceiver self_;
-  ReceivedRevocations received_, applied_;
+  ReceivedRevocations received_, applied_;  // what is accepted, and what is enforced
+  // `may_differ_`: these two must be compared. `unsaved_`: the file lacks what is applied.
   bool may_differ_ = false, unsaved_ = false;
   std::string logged_;
   int64_t send_at_ms_ = 0;

@@ -87,6 +87,8 @@ void ToProto(const ItemVersion& in, v1::ItemVersion* out) {
   out->set_payload_sha256(std::string(AsBytes(in.payload_sha256)));
 }
 
+// With `past_damage`, a version whose record is damaged is replaced by its *stand-in*: the newest
+// older version that can be read. There is none (kNotFound) if a deletion comes first.
 ItemVersion VersionOfStandIn(const Record& record) {
   const std::string frame = EncodeRecord(record);
   return MakeItemVersion(*ViewRecord(frame));
@@ -248,6 +250,8 @@ class TenderService final : public v1::Tender::Service {
                             .as_of = scope.as_of,
                             .versions_max = std::max<uint64_t>(request->versions_max(), 1),
                             .living = request->living()};
+      // Records that were lost before they were indexed may be versions of any item. The answer
+      // names their ranges, or the call fails if the caller needs every record.
       RETURN_IF_ERROR(AddUnindexed(parts_, scope.log, scope.as_of, *request, answers.current()));
       if (request->as_records()) return ListRecords(scope.log, query, *request, &answers);
       return ForEachVersion(store_, scope.log, query, [&](const ItemVersion& version) {
@@ -258,6 +262,7 @@ class TenderService final : public v1::Tender::Service {
         if (lost) {
           record = ReadStandIn(store_, scope.log, version, answers.current()->add_lost_items());
           const bool none = record.status().code() == Code::kNotFound;
+          // Only the loss is listed. A listing of several versions reaches the stand-in by itself.
           if (none || (record.ok() && query.versions_max > 1)) return answers.Added(kNameBytesMax);
         }
         v1::ItemVersion* out = answers.current()->add_items();
@@ -321,6 +326,9 @@ class TenderService final : public v1::Tender::Service {
 
  private:
   // Visits the packages that the request chooses. Only without `with_codes`, `tender` may be null.
+  // The packages come from the stored summaries if these are usable. Otherwise they come from the
+  // index: directly, or summarized first if tender codes are needed (`find`, `with_codes`). Each
+  // source applies `search`, except that `find` replaces it, and a matching tender code passes it.
   using ChosenVisitor = std::function<bool(const PackageInfo& package, const TenderInfo* tender)>;
   Status VisitChosen(const grpc::ServerContext& call, const v1::ListPackagesRequest& request,
                      const InventoryScope& scope, const ChosenVisitor& each) const {

@@ -62,6 +62,7 @@ CheckResult JudgeLateCheck(const LateCheck& late, int64_t limit_ms) {
       check.result = check.result.Because(Cause::kMountSilent);
     return check;
   }
+  // Ten times the present limit, in seconds.
   const int64_t longer_s = std::clamp<int64_t>(limit_ms / 100, 600, 86'400);
   check.warning = {Code::kTimeout,
                    Msg("the check \"{}\" has not finished; it was still waiting for {}",
@@ -219,6 +220,7 @@ class CheckRun::State : public std::enable_shared_from_this<State> {
           NextPhase(check.spec) == Phase::kRunning)  // it has had no turn
         check.results = {JudgeLateCheck({check.spec, check.spec.awaited}, limit_ms_)};
     }
+    // Only the first fault is reported for each awaited thing, so checks that can fail come first.
     std::stable_partition(late.begin(), late.end(),
                           [](const Check* one) { return !one->spec.only_warns; });
     std::vector<Awaited> named;

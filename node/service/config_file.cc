@@ -126,6 +126,7 @@ Status Take(const toml::node& value, const ConfigKey& key, std::string* place) {
   if (value.is_date()) text = TomlText(*value.value_exact<toml::date>());  // a date counts as text
   if (!text) return WrongType(value, Msg("a string in quotes"));
   if (text->empty() && !key.example.empty()) return {Code::kInvalid, Msg("is empty")};
+  // `place` still holds the default. If that is empty, an empty text needs no check.
   if (!text->empty() || !place->empty()) RETURN_IF_ERROR(CheckText(*text, key.range));
   *place = *text;
   return {};

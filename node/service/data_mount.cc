@@ -81,6 +81,8 @@ std::string MountPointOf(const std::string& dir, const std::string& mountinfo) {
   for (const char c : FolderPath(dir)) {
     path += c == ' ' ? "\\040" : c == '\t' ? "\\011" : c == '\\' ? "\\134" : std::string(1, c);
   }
+  // The deepest mount point above `dir` wins. It is kept as its number of slashes, which is the
+  // same with and without the octal escapes.
   auto slashes = std::ptrdiff_t{1};
   for (const auto& [id, mount] : mounts) {
     const auto parent = mounts.find(mount.parent);

@@ -36,6 +36,7 @@ Status FillNewFile(int fd, const std::string& path, std::string_view bytes, cons
   return !how.durable || ::fsync(fd) == 0 ? Status() : SystemError(Msg("sync {}", {path}));
 }
 
+// Unlike rename, link fails if the name exists.
 Status GiveFreeName(const std::string& unfinished, const std::string& path) {
   if (::link(unfinished.c_str(), path.c_str()) == 0) {
     return ::unlink(unfinished.c_str()) == 0 ? Status()

@@ -80,7 +80,8 @@ std::string HostSystem::PostgresService(int major) const {
 
 std::string HostSystem::PostgresFolder(const std::string& program) const {
   const std::string inside = "/bin/" + program;
-  // One that cannot be looked at is not called missing. Its start will give the system's error.
+  // One that cannot be looked at is not called missing. Its start will give the system's error. The
+  // last key wins: one that surely exists, and then the highest version.
   std::map<std::pair<bool, int>, std::string> having;
   if (Has("/usr" + inside)) having[{true, 0}] = "/usr";  // Red Hat's own package
   for (const auto& versions : {Numbered("/usr/lib/postgresql", ""), Numbered("/usr", "pgsql-")}) {

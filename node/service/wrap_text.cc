@@ -27,6 +27,8 @@ std::string WrapOneLine(std::string_view head, std::string_view text, size_t ind
     line.assign(indent + more, ' ');
     has_word = false;
   };
+  // A piece is one word, or all words of a command; `offered`: a command that follows a colon. Each
+  // word includes the blanks before it, so widths add up. A line's first word loses these blanks.
   bool after_command = false;
   for (const auto& [piece, offered] : PiecesOf(text)) {
     // The sentence goes on after this command, so it gets a line of its own.
@@ -37,6 +39,8 @@ std::string WrapOneLine(std::string_view head, std::string_view text, size_t ind
       next_line("", piece.size() > 1 ? 2 : 0);
     after_command = enclosed;
     for (size_t i = 0; i < piece.size(); ++i) {
+      // `width` is what is left of the piece. A command is broken only if that rest does not fit,
+      // and then before the first word that leaves no space for " \".
       const size_t backslash = i + 1 < piece.size() ? 2 : 0;
       const bool overflows = CharactersIn(line) + width - (has_word ? 0 : 1) > columns;
       if (i > 0 && overflows && CharactersIn(line) + CharactersIn(piece[i]) + backslash > columns) {
@@ -86,6 +90,7 @@ std::string WrapLines(std::string_view text, size_t columns, bool help) {
           std::max(MarkerWidth(line.substr(head)), help ? 0 : CodeColumnWidth(line.substr(head)));
       const size_t hang = !help && marker == 0 && BeginsWithLabel(line.substr(head)) ? 2 : 0;
       head += marker;
+      // CLI11 indents an option by two blanks, and pads it up to the column of its description.
       if (help && head == 2 && line.size() > kHelpTextColumn && line[kHelpTextColumn - 1] == ' ') {
         head = kHelpTextColumn;
       }

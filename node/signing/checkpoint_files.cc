@@ -82,6 +82,8 @@ Status CheckpointFiles::Load() {
 }
 
 // The node begins with an empty log and with new keys, so its last signature binds it no more.
+// Of each state only the log's identity, the evidence of two histories, and the changes of the
+// primary that nobody has ordered are kept.
 Status CheckpointFiles::Inherit(const std::string& old_data_dir) {
   CheckpointFiles old(old_data_dir);
   RETURN_IF_ERROR(old.Load());

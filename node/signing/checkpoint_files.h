@@ -28,8 +28,8 @@ class CheckpointFiles {
  public:
   explicit CheckpointFiles(const std::string& data_dir);
 
-  // Reads the folder, which may be missing. It writes nothing. What is damaged is logged and left
-  // out.
+  // Reads the folder, which may be missing. It changes nothing, except that it deletes unfinished
+  // files. What is damaged is logged and left out.
   Status Load();
   // Takes the public keys, the notes and the evidence of a directory that --rebuild has set aside.
   Status Inherit(const std::string& old_data_dir);
@@ -56,7 +56,9 @@ class CheckpointFiles {
   // Adds notes to the older ones, durably.
   Status AddOlderNotes(const std::string& log, std::vector<CheckpointNote> notes);
 
-  // What other sites have handed over is kept apart from all that.
+  // A site hands over its old notes and keys to a node that lacks them. They are kept apart from
+  // all that. WantedFrom is the size from which notes are still wanted of that site; 0: all have
+  // come.
   uint64_t WantedFrom(const std::string& log, const std::string& site) const;
   std::map<std::string, std::vector<NoteKey>> HandedKeys(const std::string& log) const;  // by site
   void PutHandover(const std::string& log, const std::string& site, const Handover& handover);

@@ -84,6 +84,8 @@ void CheckpointNotary::Receive(const std::string& peer, const std::string& log,
   const MutexLock lock(&news_mutex_);
   const auto institution = institutions_.find(peer);
   if (institution == institutions_.end()) return;
+  // A question for old notes, or a page of them (notary_handover.cc). One of each kind may wait for
+  // each log and peer; the asker repeats its question.
   if (message.wants_from != 0 || !message.handed.empty()) {
     const auto is_alike = [&](const auto& one) {
       return one.first == LogAndPeer(log, peer) &&
@@ -324,6 +326,7 @@ Result<std::vector<CheckpointNote>> CheckpointNotary::KeptNotes(const HeldLog& h
     ASSIGN_OR_RETURN(const std::vector<CheckpointNote> handed, files_.HandedNotes(held.log));
     notes.insert(notes.end(), handed.begin(), handed.end());
   }
+  // Notes beyond the log's end or with another origin are not about the history that is held here.
   std::erase_if(notes, [&held](const CheckpointNote& one) {
     return one.checkpoint.size > held.status.durable_index ||
            one.checkpoint.origin != held.OriginAt(one.checkpoint.size);
@@ -365,6 +368,7 @@ std::vector<Contradiction> CheckpointNotary::Evidence(const std::string& log) {
   return SignerOf(log).state().evidence;
 }
 
+// The same key signs checkpoints, so a text that looks like one could forge a checkpoint.
 Result<std::string> CheckpointNotary::Seal(std::string_view text) {
   if (ParseOrigin(text.substr(0, text.find('\n')))) {
     return Status(Code::kInvalid, Msg("a sealed text must not begin like a checkpoint"));

@@ -69,7 +69,8 @@ Status CheckpointNotary::TakeHandoverMessage(const LogAndPeer& from,
   ASSIGN_OR_RETURN(const std::vector<CheckpointNote> handed, files_.HandedNotes(log));
   const MutexLock lock(&mutex_);
   if (!signers_.contains(log)) return {};  // the log was just removed
-  // A restored node also has notes that it has not signed itself.
+  // Handed notes count only before the oldest one that this node has signed: no other site may
+  // state other times for what came later. A restored node also has notes that it has not signed.
   const std::vector<NoteKey> own_keys = files_.OwnPublicKeys();
   const auto first = std::ranges::find_if(
       own, [&own_keys](const CheckpointNote& one) { return VerifyNote(one.note, own_keys).ok(); });

@@ -234,6 +234,7 @@ Status ReplaceByEmptyTable(const DatabaseFile& table) {
   if (!status.ok()) return {Code::kIo, Msg("replace {}: {}", {table.path, status.ToString()})};
   empty.bytes = written.file_size;
   const Fd fd(::open(empty.path.c_str(), O_RDWR | O_CLOEXEC));
+  // The block is damaged on purpose: RocksDB's errors then give Blank its size and checksum.
   if (!fd.ok() || !PutBytesAt(fd, 0, "\xff")) return FailedOn(empty.path);
   const ReadThrottle unlimited = [](size_t) { return true; };
   for (int call = 0; call < 2; ++call) {

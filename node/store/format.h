@@ -59,6 +59,8 @@ inline std::string QuarantineKey(std::string_view log, uint64_t id, uint64_t ind
 
 // ---- The index ----
 
+// Applied: how far the index has come. Unindexed: ranges of unreadable records. Statements: what
+// records say about their package, such as its title. Places: the packages of each document.
 inline std::string AppliedKey(std::string_view log) { return LogPrefix(log) + 'a'; }
 inline std::string PositionsPrefix(std::string_view log) { return LogPrefix(log) + 'p'; }
 inline std::string UnindexedPrefix(std::string_view log) { return LogPrefix(log) + 'u'; }

@@ -109,11 +109,12 @@ Status StoreSorted(const RocksDatabase& db, Family some, Family many,
 Status StoreNewest(const RocksDatabase& db, std::span<const IndexEntry> versions, size_t bytes,
                    rocksdb::WriteBatch* batch, uint64_t* deleted) {
   std::vector<IndexEntry> living;
-  std::string values;  // the values of `living`
-  values.reserve(bytes);
+  std::string values;     // the values of `living`
+  values.reserve(bytes);  // it must never reallocate, because `living` points into it
   std::string statements;
   std::string_view item;
   for (const auto& [key, value] : versions) {
+    // The newest version of an item sorts first, so the others are skipped.
     if (std::exchange(item, ItemKeyOf(key)) == ItemKeyOf(key)) continue;
     if (const std::string statement = StatementKeyOf(item); !statement.empty()) {
       std::string newest;
@@ -201,6 +202,7 @@ Status RemoveAllAfter(const DatabaseView& view, const std::string& log, uint64_t
   RETURN_IF_ERROR(all.status());
   RETURN_IF_ERROR(versions->status());
   rocksdb::ColumnFamilyHandle* const family = view.db().family(Family::kPositions);
+  // The values are big-endian indices, so they compare as texts.
   const std::string end = keys::WithNumber({}, after);
   PrefixScan positions(view, Family::kPositions, keys::PositionsPrefix(log));
   for (positions.SeekToFirst(); positions.Valid(); positions.Next()) {
@@ -428,6 +430,7 @@ Status IndexWriter::Insert(const std::string& log, std::span<const RecordView> r
   }
   for (const auto& [key, value] : EntriesOf(entries.positions)) {
     ASSIGN_OR_RETURN(const auto known, db_->Get(Family::kPositions, std::string(key)));
+    // A later record of the same batch may be indexed already, and the highest index counts.
     if (!known || value > *known) changes.Put(positions, key, value);
   }
   const std::string prefix = keys::UnindexedPrefix(log);

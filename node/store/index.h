@@ -29,6 +29,9 @@
 
 namespace kembar {
 
+// The families "many" hold the entries that were added as files, and are read together with their
+// twins. A *statement* is what a record says about its package, such as the title. It is indexed as
+// an item whose name begins with kAttributeMark, and stays in `newest` even after a deletion.
 inline const Families kIndexFamilies = {Family::kItems, Family::kManyItems, Family::kNewest,
                                         Family::kManyNewest, Family::kPositions};
 

@@ -42,6 +42,7 @@ Result<Stretch> ReadStretch(const DatabaseView& view, const std::string& log, ui
     const Status found = scan.Decode(index).status();
     if (found.code() != Code::kCorrupt) RETURN_IF_ERROR(found);
     const bool readable = found.ok() && scan.HasItsLeaf();
+    // The stretch ends where readable records turn into a gap, or the reverse.
     if (index > from && readable == stretch.records.empty()) break;
     stretch.last = index;
     if (!readable) continue;
@@ -73,6 +74,7 @@ Status RocksStore::OpenIndex(RocksDatabaseOptions options, uint64_t records_max)
     if (index_->whole()) RETURN_IF_ERROR(FindEndOfIndex(log));
   }
   RETURN_IF_ERROR(IndexLogs(records_max, [] { return true; }));
+  // The first call may have met damage in the index. The second one empties it and begins again.
   if (!index_->whole()) RETURN_IF_ERROR(IndexLogs(records_max, [] { return true; }));
   // A damaged table may hide the end of a log, although the end is in another table.
   for (const std::string& log : logs) {
@@ -156,6 +158,7 @@ Result<bool> RocksStore::IndexMore(const std::string& log) {
     entries.Add(log, stretch.records, {stretch.last, root.ok() ? *root : Digest{}});
     return true;
   };
+  // Only the records that came during the last stretch are left. These are read under the lock.
   const bool is_rest = from > lag->last_index;
   Result<bool> has_read = false;
   if (is_rest) {
@@ -166,6 +169,7 @@ Result<bool> RocksStore::IndexMore(const std::string& log) {
     lock.Lock();
   }
   RETURN_IF_ERROR(has_read.status());
+  // After a rescue, a truncation or a removal, what was read may be stale, so it is read again.
   if (!*has_read || cuts != cuts_) return true;
   RETURN_IF_ERROR(index_->Add(entries));
   const LogEnd applied = entries.ends.at(log);

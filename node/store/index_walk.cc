@@ -145,6 +145,9 @@ class ItemWalk {
                          : after(version.package));
         continue;
       }
+      // Statements, such as a package's title, are indexed as items that begin with kAttributeMark.
+      // A walk over living items gets them from `statements_` instead, before a package's first
+      // item.
       bool taken =
           !version.item.starts_with(kAttributeMark) || (range_.attributes && !range_.living);
       if (taken) {
@@ -169,7 +172,7 @@ class ItemWalk {
     return last != Visit::kStop;
   }
 
-  // Visits the statements of a package, and with `all_statements` those before it. Null stands for
+  // Visits the statements of a package, and with `all_attributes` those before it. Null stands for
   // the end of the range. kNextItem: the package's items follow.
   Result<Visit> VisitStatements(const std::string* package) {
     if (!range_.all_attributes) statements_->SkipTo(keys::WithText(all_statements_, *package));
@@ -266,7 +269,7 @@ Result<std::optional<std::set<std::string>>> PackagesOfDocuments(const DatabaseV
   std::optional<std::set<std::string>> unknown;
   if (!range.package.empty() || !range.item_prefix.starts_with(kDocumentPrefix)) return unknown;
   const std::string places = keys::PlacesPrefix(log);
-  std::set<std::string> packages = {kNoPackage};
+  std::set<std::string> packages = {kNoPackage};  // its documents have no PlaceKey
   PrefixScan scan(view, Family::kPositions, keys::WithTextPrefix(places, range.item_prefix));
   size_t read = 0;
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
@@ -289,6 +292,7 @@ Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
       log, [&] { return VisitStoredItems(log, range, each); }, range.as_of);
 }
 
+// The waiting entries are asked first, so an entry that is stored meanwhile is not missed.
 Result<uint64_t> RocksStore::NewestIndexOf(const std::string& log, const std::string& package,
                                            const std::string& item, uint64_t as_of) const {
   RETURN_IF_ERROR(CheckIndexed(log));

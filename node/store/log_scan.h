@@ -106,6 +106,8 @@ using SpareReader = std::function<std::optional<Digest>(uint64_t index)>;
 merkle::NodeReader TreeReader(const DatabaseView& view, const std::string& log, uint64_t last_index,
                               SpareReader spare);
 // Whether the highest node of record `index` is on the tree's right edge after record `last`.
+// That node covers as many records as the lowest set bit of `index` says, and gets a parent when as
+// many have followed.
 inline bool IsOnEdge(uint64_t index, uint64_t last) {
   return last - index < (index & (~index + 1));
 }

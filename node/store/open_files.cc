@@ -41,6 +41,7 @@ void OpenFiles::Appended::Add(std::string_view more) {
   }
   uint64_t rest = 0;
   if (at < more.size()) std::memcpy(&rest, more.data() + at, more.size() - at);
+  // The rotation aligns this piece with the words of the whole file.
   sum = AddWithCarry(sum, std::rotl(AddWithCarry(part, rest), static_cast<int>(bytes % 8 * 8)));
   bytes += more.size();
 }

@@ -26,6 +26,8 @@ Result<bool> HasDeletedRecords(const RocksDatabase& db) {
   return false;
 }
 
+// The DatabaseRescue::MayLose of the log. Records can be fetched again, and family `meta` is
+// written again from its copy in memory. A whole table takes its deletions of ranges with it.
 Status MayLoseOfLog(RocksDatabase* db, Family family, bool whole_table) {
   if (family == Family::kMeta) return db->RewriteMeta();
   if (family == Family::kQuarantine) {
@@ -64,6 +66,8 @@ merkle::NodeReader RocksStore::Tree(const DatabaseView& view, const std::string&
   return TreeReader(view, log, last_index, [this, &view, &log](uint64_t index) {
     Met(log, index, {Code::kCorrupt, Msg("its tree nodes cannot be read")}).IgnoreError();
     const std::string key = keys::WithNumber(keys::SparePrefix(log), index);
+    // A spare is a copy of a tree node (log_scan.h). Those of a gap that came from another node are
+    // in `meta`, and all others in the index.
     auto spare = view.Get(Family::kMeta, key);
     if ((!spare.ok() || !*spare) && index_->Store().ok()) {
       spare = index_->db().Get(Family::kPositions, key);

@@ -137,7 +137,8 @@ void DatabaseRescue::CheckBlobFiles() {
   }
 }
 
-// Damage without a name makes all tables suspect. That may be much to read, so it is done rarely.
+// The empty name stands for damage in an unknown file, and makes all tables suspect. That may be
+// much to read, so it is done rarely, and the empty name stays in `suspects_` until then.
 void DatabaseRescue::CheckSuspects() {
   suspects_.merge(db_->TakeSuspects());
   const bool all = suspects_.contains("") && MonoMs() >= search_at_ms_;
@@ -285,6 +286,7 @@ Status DatabaseRescue::RescueClosed(const DatabaseFile& table) {
 
 Status DatabaseRescue::GiveUp(const DatabaseFile& table, const rocksdb::Status& error) {
   const std::optional<BadBlock> block = BadBlockIn(error);
+  // Only a block before EndOfEntries can be made blank. Damage elsewhere costs the whole table.
   const bool whole_table = !block || block->offset >= EndOfEntries(*db_, table);
   if (whole_table && table.family == Family::kChunks) {
     return {Code::kCorrupt,

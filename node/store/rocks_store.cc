@@ -92,7 +92,8 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   if (const Code code = indexed.code();
       code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
     // An index that is damaged, stale or in another format is rebuilt. If the log is damaged, this
-    // fails again.
+    // fails again. MarkStale deletes the format number on purpose, so that does not count as
+    // damage.
     store->replaced_index_ = code == Code::kCorrupt && indexed.cause() != Cause::kNoFormatNumber;
     store->index_files_.reset();
     store->index_.reset();
@@ -190,7 +191,7 @@ Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
   std::map<std::string, PeerIdentity> peers;
   PrefixScan scan(*db_, Family::kMeta, keys::NodeKey(kPeerPrefix));
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
-    const std::string_view value = scan.value();
+    const std::string_view value = scan.value();  // "CREATED_US UUID INSTITUTION"
     const size_t blank = value.find(' ');
     PeerIdentity identity;
     if (blank == value.npos || !ReadNumber(value.substr(0, blank), &identity.created_us)) {
@@ -239,6 +240,7 @@ Status RocksStore::RecoverEnd(const DatabaseView& view, const std::string& log,
   RETURN_IF_ERROR(scan.status().Prepend(Msg("log {}", {log})));
   const uint64_t stored = scan.Valid() ? scan.index() : 0;
   auto frontier = merkle::LoadFrontier(end.last_index, Tree(view, log, end.last_index));
+  // The last records may be a gap. That is accepted if spare tree nodes still give the root.
   if (stored > end.last_index || (stored < end.last_index && !frontier.ok())) {
     return CorruptAt(log, stored,
                      Msg("this is the last stored record, but the log should end at index {}",

@@ -108,6 +108,8 @@ class Scanner {
     }
     Piece piece = ParsePiece(rest);
     bool begins = piece.type == kFull || piece.type == kFirst;
+    // A write must begin exactly when none is open. A fragment that is whole except for its length
+    // is damage, even if that length makes it look torn.
     if (piece.size == 0 || begins == in_write_) {
       damaged_ = true;
       damaged_at_ = in_write_ ? write_at_ : offset_ + at;
@@ -237,6 +239,7 @@ Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
   }
   if (error) return Status(Code::kIo, Msg("list {}: {}", {dir, ErrnoMsg(error.value())}));
   // A recovery begins a new file, and deletes the torn one afterwards. It may crash in between.
+  // So the files are read from the newest on, and one may be torn only if no newer one has data.
   auto mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   bool data_follows = false;
   for (auto newest = files.rbegin(); newest != files.rend(); ++newest) {

@@ -82,6 +82,7 @@ class RocksStore::WriteGroup {
     *end = {.last_index = batch.last_index(), .root = batch.root};
     for (size_t i = 0; i < records.size(); ++i) {
       const uint64_t index = records[i].index;
+      // A batch with `lost_edge` is a gap at the sender. Its lost records have index 0 here.
       CHECK_MSG(index == batch.first_index + i || (index == 0 && !batch.lost_edge.empty()),
                 "a frame carries the index it is stored under");
       if (!IsControl(records[i].kind)) continue;
@@ -96,6 +97,7 @@ class RocksStore::WriteGroup {
 
   // The tree cannot be computed from a gap, so its spare nodes are written with the log itself.
   Status LeaveGap(const std::string& log, const FrameBatch& batch) {
+    // Clearing the lowest set bit steps to the previous node of the tree's right edge.
     uint64_t index = batch.last_index();
     for (auto node = batch.lost_edge.rbegin(); index >= batch.first_index; ++node) {
       CHECK_MSG(node != batch.lost_edge.rend(), "a gap comes with the whole edge of the tree");

@@ -107,6 +107,7 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
     RETURN_IF_ERROR(record.status());
     const std::optional<CaptureReport> report = ReportOfLivingCapture(*record, now_us);
     if (!report) return kNothingArrives;
+    // During the initial sync (`until_us` is 0) there is no recovery point, so any file may come.
     const bool is_synced = report->until_us != 0;
     recovery_point_us =
         std::min(recovery_point_us, is_synced ? RecoveryPointIn(*report, RecordTime(*record)) : 0);
@@ -114,6 +115,8 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
   }
   ASSIGN_OR_RETURN(uint64_t at_point, IndexAtTime(store, log, as_of, recovery_point_us));
   ASSIGN_OR_RETURN(at_point, BeforeRowsOfAwaited(store, log, at_point, recovery_point_us, awaited));
+  // Files whose rows an earlier primary has taken do not arrive any more. So the result is at least
+  // the record before the present primary's first epoch.
   for (const EpochEntry& entry : status.history.entries()) {
     if (SamePrimary(entry.epoch, status.history.LastEpoch())) {
       return std::max(at_point, entry.first_index - 1);  // that record is no row
@@ -142,6 +145,7 @@ PackageNames WaitingPackages(const Store& store, const std::string& log,
   PackageNames names;
   uint64_t next = status.commit_index + 1;
   if (status.role == Role::kMirror || next > status.durable_index) return names;
+  // The first read takes only the oldest uncommitted record, which is usually too young to matter.
   for (const uint64_t last : {next, status.durable_index}) {
     const Result<FrameBatch> batch = store.Read(log, next, last, kWaitingTailBytesMax);
     if (!batch.ok()) break;
@@ -154,7 +158,7 @@ PackageNames WaitingPackages(const Store& store, const std::string& log,
     next = batch->last_index() + 1;
     if (next > status.durable_index) return names;
   }
-  names.emplace("");
+  names.emplace("");  // not all was read, so any package may have a waiting record
   return names;
 }
 

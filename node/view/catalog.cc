@@ -142,6 +142,7 @@ Result<SharedTenders> PackageCatalog::ReadList(const Key& key) const {
   // The settings of today also say how the records of an earlier state are read.
   ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(context, key.second));
   context.scope.as_of = std::min(context.scope.as_of, key.second);
+  // In an earlier state no file is on its way, and no record waits for its commit.
   context.scope.arriving_after = UINT64_MAX;
   context.scope.waiting.clear();
   return Current(context, settings, kPatientWaitMs);

@@ -41,6 +41,7 @@ bool JudgesAlike(const InventoryScope& a, const InventoryScope& b, uint64_t last
 }
 
 void CountMarks::Add(const RecordView& record) {
+  // Index 0 is a damaged record. A canary is an item that the agent writes to prove that it works.
   if (record.index == 0 || !IsItem(record.kind)) return;
   const std::string_view item = record.item;
   const bool loose = record.package == kNoPackage;
@@ -57,6 +58,7 @@ void CountMarks::Add(const RecordView& record) {
   } else if (item.starts_with(kProgressPrefix) &&
              item.substr(sizeof kProgressPrefix - 1).starts_with(kDocumentsSources)) {
     const auto report = DecodeCaptureReport(record.payload);
+    // `until_us` stays 0 until the initial sync is finished.
     if (!report || report->until_us != 0) files_copied = record.index;
   }
 }
@@ -93,6 +95,8 @@ bool CountBasis::IsOutdated(const CountInputs& now) const {
   const InventoryScope& then = inputs.scope;
   if (now.marks.package > then.as_of || now.scope.as_of < then.as_of) return true;
   if (now.FollowerLags() || InitialSyncMayHaveEnded(*this, now.marks)) return true;
+  // No package has changed, and the sites held everything both times. So only damage can differ.
+  // Its sets are compared as pointers, because Repairs makes a new set for each change.
   if (inputs.IsLevel() && now.IsLevel())
     return then.documents.damaged != now.scope.documents.damaged;
   return !JudgesAlike(then, now.scope, needs_to);

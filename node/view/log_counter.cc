@@ -62,17 +62,20 @@ class StateCounter {
   }
 
  private:
+  // Judge's `last_index` only matters for what other sites hold, so 0 will do.
   bool IsIncompleteHere(const std::string& name, const NeededDocuments& needed) const {
     return WithDamage(scope_, name, Judge(scope_, 0, needed)) == PackageState::kIncomplete;
   }
 
+  // A subject is a package with a mark: the number of a document that the log lacks, which is the
+  // same at all sites, or kLackedHere for what only this site lacks or has damaged.
   void AddLacks(const PackageInfo& package, uint64_t since) {
     for (const NameId lack : package.lacks) {
       lacks_.emplace(since, MarkedSubject(package.package, fmt::format("{:x}", lack)));
     }
     // What the log has of it must be whole here, whatever else it lacks.
     NeededDocuments held{.records = package.needed.records};
-    std::erase(held.records, uint64_t{0});
+    std::erase(held.records, uint64_t{0});  // 0: the log lacks the document, or no row names it
     if (package.lacks.empty() || IsIncompleteHere(package.package, held)) {
       lacks_.emplace(UINT64_MAX, MarkedSubject(package.package, kLackedHere));
     }

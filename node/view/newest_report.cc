@@ -39,6 +39,8 @@ Result<std::vector<uint64_t>> CarriersBetween(const Store& store, const std::str
 
 }  // namespace
 
+// A *carrier* is a report of a directory that includes the database's report. It counts only if it
+// is newer than the database's own last report, and comes from the same agent.
 Result<uint64_t> NewestReportOf(const Store& store, const std::string& log,
                                 const std::string& source, uint64_t as_of) {
   if (as_of == 0) return uint64_t{0};
@@ -50,7 +52,8 @@ Result<uint64_t> NewestReportOf(const Store& store, const std::string& log,
   RETURN_IF_ERROR(own.status());
   ASSIGN_OR_RETURN(std::vector<uint64_t> carriers, CarriersBetween(store, log, index, as_of));
   if (carriers.size() == kCarriersLookedAtMax) {
-    // The directory has gone on for long without the database. Only its first reports can count.
+    // The directory has gone on for long without the database. Only its first reports can count,
+    // because a captured database gets a report of its own every kOwnReportEveryUs.
     const Result<uint64_t> last =
         IndexAtTime(store, log, as_of, RecordTime(*own) + 2 * kOwnReportEveryUs);
     if (IsOutOfReach(last.status())) return index;
@@ -69,7 +72,9 @@ Result<uint64_t> NewestReportOf(const Store& store, const std::string& log,
   return index;
 }
 
-// The agent's own time is more exact, as long as the clocks agree.
+// `behind_ms` is the age of the recovery point when the report was made, measured without the wall
+// clock. The agent's own time `until_us` is more exact, so it counts as far as it agrees with that
+// age by the primary's clock, allowing for the time that the report has travelled.
 int64_t RecoveryPointIn(const CaptureReport& report, int64_t taken_us) {
   constexpr int64_t kReportTravelsUs = 10'000'000;
   const int64_t latest_us = taken_us - report.behind_ms * 1'000;

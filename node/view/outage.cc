@@ -37,10 +37,13 @@ int64_t RecoveryPointInAccount(const std::string& account) {
   return time.ok() ? *time : 0;
 }
 
+// 0 means unknown, so then the other one counts.
 int64_t EarlierRecoveryPoint(int64_t a, int64_t b) {
   return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
 }
 
+// A *move* is a person's order that moves a source. That of a takeover also notes its site and its
+// recovery point.
 struct NotedMove : TakeoverNote {
   int64_t time_us = 0;
 };
@@ -49,6 +52,7 @@ class OutageFinder {
  public:
   OutageFinder(const Store& store, const NodeFacts& node, const std::string& log, int64_t since_us)
       : store_(store), node_(node), log_(log), facts_(node.logs.at(log)), since_us_(since_us) {
+    // A source counts as late after a third of `source_silence_ms`, as in the alarms. 0: no limit.
     const int64_t late_ms = node.source_silence_ms / 3;
     gap_us_ = (late_ms > 0 ? std::min(late_ms, kOutageGapMs) : kOutageGapMs) * 1'000;
   }
@@ -91,6 +95,7 @@ class OutageFinder {
     if (!move) return none;
     RETURN_IF_ERROR(FindFailovers());
     PastTakeover takeover{facts_.control.primary, move->time_us};
+    // `found_[0]` is the newest failover. It counts only if it has made the present primary.
     if (!found_.empty() && found_[0].left_at + 1 == since) {
       Outage& failover = takeover.failover.emplace(found_[0]);
       ASSIGN_OR_RETURN(const int64_t captured_us, CapturedUntil(store_, log_, failover.as_of));
@@ -98,7 +103,7 @@ class OutageFinder {
           EarlierRecoveryPoint(failover.safe_until_us, captured_us);
     }
     if (!move->site.empty()) {
-      if (!move->until_us) return none;
+      if (!move->until_us) return none;  // nothing was lost
       takeover.until_us = *move->until_us;
       return std::optional(std::move(takeover));
     }
@@ -139,6 +144,7 @@ class OutageFinder {
       WriterItems items;
       items.Add(record.item, record.payload, index, RecordTime(record));
       const NotedMove move{TakeoverNoteIn(record.payload), RecordTime(record)};
+      // The oldest move counts, unless a later one has the note of a takeover.
       if (items.move && !items.move->host.empty() && (!found || !move.site.empty())) found = move;
     }
     return found;
@@ -181,6 +187,7 @@ class OutageFinder {
       ASSIGN_OR_RETURN(const Record old_first, ReadRecord(store_, log_, before.first_index));
       ASSIGN_OR_RETURN(const ControlState old, DecodeControl(old_first.payload));
       if (now.primary == old.primary) continue;
+      // `lossy` or `unproven`: the epoch began with an accepted loss, or on a person's assurance.
       if (now.config.HasMember(old.primary) && !epoch.lossy && !epoch.unproven) continue;
       ASSIGN_OR_RETURN(const Record last, ReadRecord(store_, log_, epoch.first_index - 1));
       found_.push_back({.cause = OutageCause::kFailover,
@@ -235,7 +242,7 @@ class OutageFinder {
 
   Status FindSilentSite() {
     Outage outage{.as_of = facts_.commit_index};
-    int64_t silent_ms = -1;
+    int64_t silent_ms = -1;  // negative: not known
     for (const SiteContact& site : SiteContacts(node_, facts_)) {
       if (!site.member || site.responds) continue;
       outage.cause = site.primary ? OutageCause::kPrimarySilent : OutageCause::kMirrorSilent;
@@ -255,7 +262,7 @@ class OutageFinder {
   const std::string& log_;
   const LogFacts& facts_;
   const int64_t since_us_;
-  int64_t gap_us_ = 0;
+  int64_t gap_us_ = 0;  // a longer gap in a capture's reports is an outage
   std::vector<Outage> found_;
 };
 

@@ -86,6 +86,7 @@ Status PackageCounter::Apply(const std::string& log, std::span<const RecordView>
   Followed(log, known);
   if (known.last == nullptr) return {};
   const CountBasis& basis = known.last->basis;
+  // While an initial sync adds rows or files, a count would be out of date at once, so it waits.
   if (known.marks.row != before.row && basis.SyncOfRowsGoesOn(known.marks)) {
     scheduler_.Postpone(log, MonoUs(), CountScheduler::Sync::kOfRows);
   } else if (known.marks.package != before.package && basis.InitialSyncGoesOn(known.marks)) {
@@ -221,6 +222,7 @@ std::optional<PackageCounter::Reviewed> PackageCounter::Review(const std::string
   PackageCounts counts = last->counts;
   // A new recovery point of the documents may pass the row of a file that has not arrived.
   const bool overdue = counts.arriving > 0 && now.marks.files_copied > counts.as_of;
+  // A count that began after the caller asked is new enough, unless the follower itself lags.
   counts.outdated = new_enough ? now.FollowerLags() : all || overdue || last->basis.IsOutdated(now);
   return Reviewed{std::move(counts), last->basis.IsOvertaken(now, fell_behind)};
 }
@@ -344,6 +346,7 @@ Result<std::optional<LogCount>> PackageCounter::Count(const std::string& name, R
   MutexLock lock(&mutex_);
   Log* const log = Find(name, counter);
   if (log == nullptr) return std::optional<LogCount>();
+  // The first call sets it, and only a truncation lowers it later.
   log->first_end = std::min(log->first_end, status.durable_index);
   const Applied position = log->changes.applied;
   if (uncounted_.contains(name) && position.index < std::min(log->first_end, status.commit_index)) {
