@@ -341,8 +341,8 @@ void NodeParts::CheckDisk() {
   engine->SetRefused({space.full ? WhyDiskRefuses(space) : ""}, std::move(space_by_log));
 }
 
-// Tells the ledgers which logs must evict their carried chunks: those that `import contents` has
-// brought on a disk, and that no record names. Chunks in a bucket take no space on the disk.
+// Tells the ledgers which logs must evict their carried chunks: those that only `import contents`
+// has asked for, and that no record names. Chunks in a bucket take no space on the disk.
 void NodeParts::EvictCarriedChunks(const DiskUse& space) {
   const bool on_disk = !bucket.Facts(), nearly_full = blobs->Stats().disk_full;
   const std::vector<std::string> lacking = ledgers->Lacking();

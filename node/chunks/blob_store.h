@@ -140,7 +140,7 @@ class BlobStore {
                                        const blob::UploadClaim& claim);
   // Deletes those of the chunks that the saved ledger does not name, and no upload has asked for.
   // `again`: this repeats an earlier erasure (see ErasureHost::Delete). `digests` are ascending.
-  // The saved ledger must cover all records, which DocumentLedgers::DeleteErased checks.
+  // The saved ledger must cover all records whose chunks the caller has not left out itself.
   Status DeleteErased(const std::string& log, std::span<const Digest> digests, bool again);
   // Keeps these chunks for ever, although no record of the log names them.
   Status Keep(const std::string& log, std::span<const Digest> digests);

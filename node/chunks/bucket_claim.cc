@@ -184,7 +184,7 @@ Status BucketClaim::Check() const { return ReadOwnToken().status(); }
 Status BucketClaim::Renew() {
   ASSIGN_OR_RETURN(const std::string held, ReadOwnToken());
   MutexLock lock(&mutex_);
-  // Otherwise the last Put has not arrived, and is repeated with the same token.
+  // If the object has the older token, the last Put has not arrived, and is repeated.
   if (held == state_.token)
     RETURN_IF_ERROR(Save({held, NewBucketToken(), state_.pending_erasures}));
   const std::string token = state_.token;

@@ -163,7 +163,7 @@ BucketFacts BucketPacks::Facts() const {
   const MutexLock lock(&mutex_);
   BucketFacts facts = counts_;
   if (const Status fault = Fault(); !fault.ok()) facts.fault = fault.ToString();
-  // While the bucket takes packs, a full local disk passes by itself.
+  // While the bucket takes packs, full local space is freed by itself.
   facts.local_full = refused_ && !(away_.ok() && write_fault_.ok());
   facts.local_limit_bytes = space_.bytes();
   facts.local_bytes = space_.used();
@@ -172,7 +172,7 @@ BucketFacts BucketPacks::Facts() const {
 
 bool BucketPacks::IsAhead() const {
   const MutexLock lock(&mutex_);
-  // An eighth of the space is the largest size at which a pack is sealed (PackBytesFor).
+  // A pack counts as full at an eighth of the space, or earlier (PackBytesFor).
   return Fault().ok() && space_.sealed_bytes() <= space_.bytes() / 8;
 }
 

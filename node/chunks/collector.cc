@@ -142,7 +142,7 @@ void ChunkCollector::NoteFound(const std::string& log, std::span<const Digest> d
   for (const Digest& digest : digests) {
     const Result<std::optional<ChunkMark>> before = parts_.index->MarkOf({log, digest});
     if (!before.ok()) LogError("chunks_unreadable error=\"{}\"", before.status().ToString());
-    // DecodeChunkMark({}) stands for an unreadable mark. Its lease does not expire.
+    // DecodeChunkMark({}) stands for an unreadable mark.
     parts_.index->SetMark({log, digest}, MarkOfFound(before.ok() ? *before : DecodeChunkMark({}),
                                                      uploads.FreshMark(digest, WallUs())));
     uploads.Stored(digest);

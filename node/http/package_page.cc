@@ -37,7 +37,7 @@ class PackagePage : HtmlPage {
     tender_.last_time_us = history_.last_change_us;
     former_ = ShowFormerFiles(access_, *this, history_, documents_);
     takeover_ = TakeoverNews::Of(access_, tender_.package);
-    // `whole_here` says that only a second site is lacking. That is not certain after such a loss.
+    // `whole_here` says that only a second site is lacking. A takeover may have lost a file.
     if (takeover_.MayLack(tender_)) tender_.whole_here = false;
     const PackageVerdict verdict = access_.Judge(tender_, SitesOfPackage(access_.context, tender_));
     Begin(TextIn(language, verdict.word), TitleOfPackage(tender_),

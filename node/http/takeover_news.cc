@@ -34,7 +34,6 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
   ASSIGN_OR_RETURN(Shortfall shortfall, ShortfallOf(access, *found->failover, only));
   news->unsure = !shortfall.unknown.empty() || !shortfall.unfinished.empty();
   for (const Spoiled& one : shortfall.spoiled) {
-    // kShrunk: a row has lost a large value, which may be in a file that no rule ties to it.
     if (one.kind == Spoiled::Kind::kShrunk) news->lacking.insert(one.package);
     shortfall.incomplete.push_back({one.package, one.files});
   }

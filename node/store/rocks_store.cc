@@ -92,8 +92,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   if (const Code code = indexed.code();
       code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
     // An index that is damaged, stale or in another format is rebuilt. If the log is damaged, this
-    // fails again. MarkStale deletes the format number on purpose, so that does not count as
-    // damage.
+    // fails again. A missing format number is no damage: MarkStale deletes it on purpose.
     store->replaced_index_ = code == Code::kCorrupt && indexed.cause() != Cause::kNoFormatNumber;
     store->index_files_.reset();
     store->index_.reset();

@@ -18,6 +18,8 @@ constexpr int64_t kUsualDelayMaxUs = kCaptureStoppedMs * 1'000;
 // shorter than the threshold. It skips none of the newest ones.
 constexpr size_t kReportsNeverSkipped = 3'000;
 
+// A doubt holds the recovery point back even after its alarm has ended, until the other capture has
+// come as far (SourceDoubt::ended_us).
 bool IsDoubted(const SourceDoubt& doubt) {
   return doubt.level == SourceDoubt::Level::kAlarm || doubt.ended_us != 0;
 }
@@ -91,7 +93,9 @@ class RecordingHistory::Search {
     return std::optional(gap);
   }
 
-  // The latest gap that has ended with `end`, or earlier.
+  // The latest gap that has ended with `end`, or earlier. A galloping search: the stride grows
+  // while the delay across a step is within the threshold, and halves until it finds the two
+  // neighbouring reports between which it is not. `known` answers for what was searched before.
   Result<std::optional<RecordingGap>> EndedGap(const Progress& end, const Searched& known) {
     next_ = end;
     for (uint64_t stride = 1, reads = 0; next_.time_us >= query_.since_us; ++reads) {
@@ -128,6 +132,9 @@ class RecordingHistory::Search {
   }
 
   // The gap that `next_` ends, and whose last report is `last`. It moves `next_` to its beginning.
+  // Going back, the gap grows until a report has a moving backlog, or an earlier recovery point
+  // with only the usual delay. Reports with the same recovery point are skipped in doubling
+  // strides.
   Result<RecordingGap> GapAfter(const Progress& last) {
     RecordingGap gap{last.recorded_us, next_.time_us, last.index};
     bool doubted = last.doubted;

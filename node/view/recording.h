@@ -62,6 +62,7 @@ class RecordingHistory {
     int64_t time_us = 0;
     int64_t recorded_us = 0;  // the source counts as recorded up to this time
     int64_t backlog_ms = -1;
+    // "Doubted": the agent has seen bids with only their rows or only their files (SourceDoubt).
     bool doubted = false;  // SPSE may work elsewhere, so an earlier backlog excuses nothing
   };
   struct Watched {

@@ -105,6 +105,7 @@ Result<int64_t> InferRecoveryPoint(const Store& store, const std::string& log,
   std::erase_if(reports, [&](const ItemVersion& one) { return one.time_us >= lacking_us; });
   const bool files = source.starts_with(kDocumentsSources);
   uint64_t reads_left = kRecoveryRecordsReadMax;
+  // `alive` is the newest report that follows report i without a long silence in between.
   for (size_t i = 1, alive = 0; i < reports.size(); ++i) {
     const ItemVersion& report = reports[i];
     const ItemVersion& next = reports[i - 1];
@@ -125,7 +126,7 @@ Result<int64_t> InferRecoveryPoint(const Store& store, const std::string& log,
 // ---- Reading the log ---------------------------------------------------------------------------
 
 // `index` is a record of the source. If the agent's clock is ahead of the primary's, the primary's
-// counts.
+// counts, and both times of the report are moved back by the difference.
 Result<RecoveryPoints::Reading> ReadCaptureReport(const Store& store, const std::string& log,
                                                   const std::string& source, uint64_t index) {
   if (index == 0) return RecoveryPoints::Reading{};
@@ -149,8 +150,9 @@ Result<RecoveryPoints::Reading> ReadCaptureReport(const Store& store, const std:
 // Gives the newest report of a capture up to a record.
 using ReportAt = std::function<Result<CaptureReport>(const std::string& source, uint64_t as_of)>;
 
-// The newest recovery point of a directory whose departures are not after `others_us`. It is mostly
-// one of the last, so the steps back double before they halve.
+// A "departure" is a content that may have left a directory unrecorded, up to `departed_us`. It is
+// safe only once the other captures have come that far (`others_us`). Finds the newest report for
+// which that holds. It is mostly one of the last, so the steps back double before they halve.
 Result<int64_t> RecoveryPointWithin(const ReportAt& read, const std::string& source, uint64_t as_of,
                                     int64_t others_us) {
   int64_t until_us = 0;
@@ -273,6 +275,7 @@ Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64
   };
   if (!captures.empty()) return JointRecoveryPoint(read, captures, as_of);
   ASSIGN_OR_RETURN(const RecoveryPoints::DataRecord last, FindLastData(store, log, 0, as_of));
+  // Data of a capture that has never reported proves nothing: its initial sync may be unfinished.
   return IsCaptureSource(last.source) && !sources.contains(last.source) ? 0 : last.time_us;
 }
 
@@ -290,12 +293,14 @@ class RecoveryPoints::Prover {
     if (proof_.captures.empty()) RETURN_IF_ERROR(AddLastData());
     for (const PartProof& capture : proof_.captures)
       until_us_ = std::min(until_us_, capture.time_us);
+    // The minimum is too late if a content has left a directory after it; see JointRecoveryPoint.
     if (proof_.captures.size() > 1 && until_us_ != 0 && departed_us_ > until_us_) {
       ASSIGN_OR_RETURN(until_us_, UntilAt(needed_));
     }
 
     const DocumentsHere& here = node_.here;
     Holding own{.known_to = here.checked_to};
+    // WholeUpTo needs only the first missing document. The true count is set below.
     if (here.missing != nullptr && !here.missing->empty()) own.missing = {*here.missing->begin()};
     const bool primary = facts_->role == Role::kPrimary;
     RETURN_IF_ERROR(AddSite(node_.node, facts_->commit_index, own, facts_->in_sync_ms_ago));
@@ -461,6 +466,7 @@ class RecoveryPoints::Prover {
   LogProof& proof_ = facts_->proof;
   const Holding no_holding_{};
   int64_t until_us_ = INT64_MAX;  // the recovery point of a site with the records up to needed_
+  // The newest report of any capture, or without captures the last record with data.
   uint64_t needed_ = 0;
   int64_t departed_us_ = 0;   // the latest of all captures
   bool clock_ahead_ = false;  // a report had a time that had not come yet

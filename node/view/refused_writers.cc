@@ -34,6 +34,7 @@ void RefusedWriters::Take(const Record& record, Log* state) {
     return;
   }
   state->agents.erase(record.item);
+  // The item is "writer/refused/SOURCE/AGENT", and AGENT has no slash.
   const std::string name = record.item.substr(sizeof kRefusedPrefix - 1);
   if (record.kind != RecordKind::kPut || record.payload.size() > kRefusalBytesMax) return;
   std::vector<Alarm> alarms = DecodeTrouble(record.payload, name.substr(0, name.rfind('/')));

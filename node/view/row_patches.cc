@@ -66,6 +66,7 @@ Result<bool> RowPatches::Apply(const Store& store, const std::string& log, uint6
     }
     const Result<ItemVersion> old = FindItem(store, log, after, summary->package, row);
     if (old.status().code() != Code::kNotFound) RETURN_IF_ERROR(old.status());
+    // The old version named a document, so the package's needs may change.
     if (old.ok() && old->refers) return false;
     if (!old.ok() || old->kind != RecordKind::kPut) ++summary->items;
   }

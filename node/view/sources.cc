@@ -146,7 +146,8 @@ std::string OriginalSiteOf(std::string_view first_payload) {
   return control.ok() ? control->primary : "";
 }
 
-// A command must have the whole place, or none.
+// The database or folder that the agent has claimed. It is printed in commands, so one that would
+// have to be shortened or cleaned is left out.
 std::string PlaceOfClaim(const Record& record) {
   const std::string place = DecodeWriterClaim(record.payload).instance.place;
   return place.size() <= kNameBytesMax && ReadableText(place) == place ? place : "";
@@ -181,7 +182,8 @@ std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
 
 }  // namespace
 
-// A quarantine has a warning of its own.
+// Notes the last takeover, and the data that came too late for it. Late data in a quarantine is
+// left out, because a quarantine has a warning of its own.
 void SourceTracker::TakeTakeover(const Record& record, Log* state) {
   TakeoverHistory takeover_history;
   takeover_history.Take(record.item, record.payload, RecordTime(record), record.source);
@@ -198,6 +200,8 @@ void SourceTracker::TakeTakeover(const Record& record, Log* state) {
   }
 }
 
+// A directory's report can include ("carry") that of a database. This counts as the database's
+// progress only if the same agent has written the database's last own report.
 void SourceTracker::TakeCarried(const Record& record, Log* state) {
   for (const auto& [name, report] : DecodeCarriedReports(record.item, record.payload)) {
     const auto known = state->sources.find(name);
@@ -261,6 +265,7 @@ void SourceTracker::RaiseFor(const std::string& log, const std::string& source,
 }
 
 void SourceTracker::TakeAcknowledgement(const Record& record, Log* state) const {
+  // The item is "acknowledged/NODE/KEY", where KEY is an Alarm::key.
   const std::string key = record.item.substr(record.item.find('/', sizeof kAcknowledgedPrefix) + 1);
   const std::string institution = InstitutionOfPerson(record.source);
   if (!institution.empty()) KeepNewest(&state->people, {key, record.source}, record.index);
@@ -324,6 +329,7 @@ void SourceTracker::Take(const Record& record, Log* state) const {
     }
   }
   const bool is_progress = name.kind == ItemKind::kProgress;
+  // Until the first progress report, any record of the source sets its time. Later only reports do.
   if (source.progressed && !is_progress) return;
   source.progressed = is_progress;
   if (is_progress) source.reporter = record.source;
@@ -403,6 +409,7 @@ Status SourceTracker::AddAcknowledged(const std::string& log, const Log& state,
   facts->office = {state.original_site, taken_to.empty() ? state.original_site : taken_to,
                    MayFollowBreakIn(state.last_takeover, state.incidents.All())};
   for (const auto& [item, find] : state.late) {
+    // One node warns: that of the site which has the data, or the primary if that site is unknown.
     const bool is_site = facts->control.config.Find(find.site) != nullptr;
     if (node_ != (is_site ? find.site : facts->control.primary)) continue;
     facts->late += find.amount;
@@ -417,6 +424,8 @@ Status SourceTracker::AddAcknowledged(const std::string& log, const Log& state,
     if (institution_.empty()) continue;
     ASSIGN_OR_RETURN(const Record first, ReadRecord(*store_, log, loss.first_index));
     ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
+    // The two-person rule: somebody other than the operator who accepted the loss must have
+    // approved it beforehand, or acknowledged it afterwards.
     const auto is_second = [&](const auto& entry) {
       const auto& [alarm, person] = entry.first;
       return alarm == key && person != kPersonSource + control.actor &&

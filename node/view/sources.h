@@ -85,7 +85,9 @@ class SourceTracker final : public Fold {
     Applied applied;
     std::map<std::string, Source> sources;
     std::map<std::string, Standby> standbys;
+    // The notes about what is excluded from a capture (ExclusionNote).
     std::map<std::string, Alarm> excluded;  // by source
+    // Rows and files that an old server had accepted, and that a takeover did not bring (LateFind).
     struct LateData {
       std::string site;
       uint64_t amount = 0;

@@ -116,6 +116,7 @@ Status SpaceTally::AddDocument(const RecordView& record, uint64_t bytes, const O
   Taken& file = EntryNamed(&files_, record.item.substr(std::strlen(kDocumentPrefix)));
   if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
     ASSIGN_OR_RETURN(amount.chunks, NewChunkBytes(*document));
+    // Even during the initial sync, a further version or a file written since it began is growth.
     is_growth = is_growth || file.all.records > 0 || document->mtime_ns / 1'000 > origin.began_us;
   }
   Count(&file, amount, RecordTime(record), is_growth);

@@ -188,6 +188,8 @@ Status SummaryUpdater::CountLoose(uint64_t rows, uint64_t documents) {
     ASSIGN_OR_RETURN(const uint64_t of_files,
                      CountLooseItems(kAttachmentPrefix, UINT64_MAX, numbered));
     const auto foreign = [](const ItemVersion& one) { return !IsCanaryOfAgent(one.item); };
+    // `all` includes the rows of tables of files, which are not loose. So the limit allows for
+    // them.
     const uint64_t most = kLooseTimes * (rows + of_files) + of_files;
     ASSIGN_OR_RETURN(const uint64_t all, CountLooseItems(kRowPrefix, most, foreign));
     counts.numbered_rows = std::min(of_files, all);

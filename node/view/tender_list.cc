@@ -269,6 +269,8 @@ Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& sc
       found.insert(name);
       return Visit::kNextPackage;
     }
+    // The index lists a package's title and unit before its items, so the first item ends the
+    // search.
     return version.item.starts_with(kAttributeMark) ? Visit::kNextItem : Visit::kNextPackage;
   };
   ItemRange range{.as_of = scope.as_of,
@@ -295,6 +297,7 @@ Result<std::vector<const TenderInfo*>> TendersWithKey(const LogReadContext& cont
   std::map<std::string_view, uint64_t> candidates;  // each with its last index
   for (const TenderInfo* one : among) candidates[one->package] = one->last_index;
   if (context.summaries != nullptr) {
+    // A stored summary rules its package out only if the package has had no record since.
     const auto rule_out = [&candidates](std::string_view package, uint64_t last_index) {
       const auto at = candidates.find(package);
       if (at != candidates.end() && at->second == last_index) candidates.erase(at);

@@ -43,7 +43,8 @@ std::optional<int64_t> StageTime(std::string text, const std::string& zone, bool
   return time.ok() ? std::optional(*time) : std::nullopt;
 }
 
-// A package that was deleted keeps its codes.
+// The code of a deleted row is a former one, unless the whole package is deleted: that keeps its
+// codes.
 void AddCode(std::string code, bool deleted, TenderSummary* tender) {
   (deleted && !tender->deleted ? tender->former_codes : tender->codes).push_back(std::move(code));
 }

@@ -73,6 +73,7 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
   ASSIGN_OR_RETURN(const pid_t child, StartProgram({argv}));
   siginfo_t ended{};
   {
+    // WNOWAIT leaves the child unreaped, so the callback cannot signal a pid that was reused.
     const std::stop_callback end(stop, [child] { kill(child, SIGTERM); });
     waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT);
   }

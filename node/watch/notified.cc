@@ -73,7 +73,9 @@ std::optional<std::string> LogsOfReceivers(const std::string& file) {
 
 }  // namespace
 
-// On an installed server, notify.toml switches the messages on and off. Elsewhere the note does.
+// On an installed server, the notifier is expected to run if notify.toml exists. Elsewhere it is
+// expected once it has left its note (the file `undelivered`). Each time below is a file's mtime,
+// and 0 if the file is absent. A notify.toml that cannot be examined counts as present.
 void DescribeNotify(const std::string& config_file, const std::string& data, int64_t uptime_ms,
                     NodeFacts* facts) {
   const std::filesystem::path folder = std::filesystem::path(config_file).parent_path();
@@ -93,6 +95,7 @@ void DescribeNotify(const std::string& config_file, const std::string& data, int
     return;
   }
   facts->notified_us = ran_us;
+  // The silence counts from the last run, or from a later change of the configuration.
   facts->notify_silent_ms = std::abs(facts->wall_us - std::max(ran_us, set_up_us)) / 1'000;
   // Its timer did not run while the server was off.
   if (installed) facts->notify_silent_ms = std::min(facts->notify_silent_ms, uptime_ms);

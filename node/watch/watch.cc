@@ -71,6 +71,8 @@ void AmountByDay::Note(int64_t wall_us, uint64_t amount) {
 }
 
 void AmountByDay::Discount(uint64_t taken) {
+  // The amounts are free bytes. Lowering the earlier days makes `taken` look as if it was always
+  // used.
   for (auto& [day, amount] : days_) amount -= std::min(amount, taken);
   Write();
 }

@@ -32,7 +32,9 @@ bool IsWellFormed(const Revocation& one) {
          one.issued_until_us >= (one.serial.empty() ? 1 : 0);
 }
 
-// What people have typed after a long serial number may have been read as more digits of it.
+// A short serial number may repeat, so the name must match too. A long one is random, and matches
+// as a prefix, because what people have typed after it may have been read as more digits. For a
+// node the name must always match, so that a peer cannot revoke another node under a false name.
 bool NamesSerialOf(const Revocation& one, const IssuedCertificate& certificate) {
   const std::string typed = WithoutLeadingZeros(one.serial);
   const std::string serial = WithoutLeadingZeros(certificate.serial);
@@ -41,6 +43,7 @@ bool NamesSerialOf(const Revocation& one, const IssuedCertificate& certificate) 
   return typed.starts_with(serial) && (has_name || certificate.who.kind != Identity::Kind::kNode);
 }
 
+// The words of a line are KEY-ID URI SERIAL TIME SENDER, with "-" for no serial number or no time.
 std::optional<Revocation> StoredRevocation(const std::vector<std::string>& words) {
   if (words.size() != 5 || !IsPlainName(words[4], kIdentityPartBytesMax)) return std::nullopt;
   const Result<int64_t> until_us = words[3] == "-" ? Result<int64_t>(0) : ParseTime(words[3]);
@@ -128,6 +131,8 @@ bool ReceivedRevocations::Refuses(const IssuedCertificate& certificate) const {
 bool ReceivedRevocations::Includes(const Revocation& one) const {
   const auto of_ca = by_issuer_.find(one.issuer);
   if (of_ca == by_issuer_.end()) return false;
+  // The order is by name, serial number and time. So this finds the same revocation with a time
+  // that is at least as late.
   const auto later = of_ca->second.lower_bound(one);
   return later != of_ca->second.end() && later->first.who == one.who &&
          later->first.serial == one.serial;
@@ -158,6 +163,9 @@ std::vector<RevocationVerdict> AcceptRevocations(const std::vector<Revocation>& 
   for (const TrustedCa& ca : receiver.trusted) {
     if (ca.institution == sender.who.institution) cas_of_sender.push_back(ca.key_id);
   }
+  // First the revocation is narrowed to the sender's own CA, and stored unless a rule forbids it.
+  // Then the verdict: it is confirmed if all that was meant is refused here, on whichever grounds.
+  // Otherwise the answer is `refusal`, which stays kOtherCa if only another CA is not covered.
   const auto judge = [&](Revocation one) {
     const bool of_node = IsOfNode(one), by_serial = !one.serial.empty();
     if (!IsWellFormed(one) || (by_serial && !of_node && one.issued_until_us != 0))

@@ -19,6 +19,8 @@ void PartsToProto(const std::vector<PartProof>& in, PartsField* out) {
     to->set_fresh(part.fresh);
     to->set_copied(part.copied);
     to->set_to_copy(part.to_copy);
+    // Without a recovery point, the backlog is that of the initial sync, which has fields of its
+    // own. Only one pair is set, so PartsFromProto takes the maximum.
     if (part.time_us == 0) {
       to->set_left_bytes(part.backlog.bytes);
       to->set_left_s(part.backlog.seconds);

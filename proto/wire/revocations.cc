@@ -161,11 +161,14 @@ Revocations::Revocations(std::string_view text, const std::set<std::string>& ins
         {who->ToString(), serials.back(), 0, issuer, WordInLine(words, i + 2) == "also-by-name"});
     if (who->kind == Identity::Kind::kNode && WordInLine(words, i + 2) == "issued")
       list_.back().issued_until_us = TypedTimeUs(WordInLine(words, i + 3)).value_or(0);
+    // It is not known where the number ends, so each possible reading is revoked.
     for (const std::string& serial : serials)
       entries_.push_back({who->institution, who->ToString(), WithoutLeadingZeros(serial), issuer});
     const auto is_its = [&who](const std::string& one) {
       return InSmallLetters(one) == who->institution;
     };
+    // A serial number is printed as whole bytes, so an odd number of digits suggests a typing
+    // error.
     const auto is_whole = [](const std::string& serial) { return serial.size() % 2 == 0; };
     if (std::ranges::none_of(institutions, is_its)) {
       NoteMistake(word.line, Msg("the file has no CA of {}", {who->institution}));

@@ -81,7 +81,8 @@ Code FromGrpcCode(grpc::StatusCode wire, std::string_view name) {
 
 constexpr MsgPattern kMisfit("the certificates do not fit");
 
-// gRPC's own words for a connection that fails, and what they mean to a person.
+// gRPC's own words for a connection that fails, and what they mean to a person. The first match
+// counts, so the specific texts stand before the general ones.
 struct Reason {
   std::string_view grpc;
   MsgPattern message, hint;

@@ -27,7 +27,9 @@ Result<std::string> SignOrder(std::string_view text);
 // kInvalid: `order` is no signature of this text, or its certificate is not trusted here now.
 Result<Identity> SignerOfOrder(std::string_view order, std::string_view text);
 
-// The same without this program's own files. `pem` has the key and the certificate.
+// The same without this program's own files. `pem` has the key and the certificate. An order is the
+// base64 of the certificate (DER), a blank, and the base64 of the signature. CertificateOfOrder
+// checks only the signature; SignerOfOrder (node/connection/credentials.cc) also checks the trust.
 Result<std::string> SignOrderWith(std::string_view pem, std::string_view text);
 Result<std::string> CertificateOfOrder(std::string_view order, std::string_view text);  // as PEM
 

@@ -8,6 +8,7 @@
 namespace kembar {
 namespace {
 
+// The ranges are the bidirectional controls, the line and paragraph separators, and the BOM.
 bool IsHarmfulCharacter(const Utf8Character& character) {
   const auto within = [code = character.code](char32_t first, char32_t last) {
     return code >= first && code <= last;
@@ -70,6 +71,7 @@ std::string ChatLine(std::string_view text) {
     } else if (plain[i] == '<' && word_follows) {
       line += "\uff1c";
     } else {
+      // A blank breaks a Markdown link, "[label](address)".
       if (plain[i] == '(' && line.ends_with(']')) line += ' ';
       line += plain[i];
     }

@@ -44,6 +44,7 @@ Status JudgePrimaries(const ReplicaStatus& status, const PrimaryFacts& facts, in
                       PrimariesSeen* seen) {
   const std::vector<EpochEntry>& epochs = status.history.entries();
   if (epochs.empty()) return {};
+  // At the first call, or without certificates, this only notes where judging will begin.
   if (seen->epoch == 0 || facts.institution.empty()) {
     // A new mirror has heard of the present epoch before it holds the earlier ones.
     seen->epoch = std::max({seen->epoch, status.epoch, status.hard.seen_epoch});

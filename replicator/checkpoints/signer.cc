@@ -168,6 +168,8 @@ Status LogSigner::Take(Shown shown, Turn* turn) {
   return {};
 }
 
+// At the primary: a mirror has sent a note back. It counts only if this node has signed that far,
+// still holds what it has signed, and has the same checkpoint at that size.
 Status LogSigner::TakeCosignature(const Shown& shown, Turn* turn) {
   const Checkpoint& checkpoint = shown.note.checkpoint;
   if (!state_.last || checkpoint.size > state_.last->checkpoint.size) return {};
@@ -257,6 +259,9 @@ void LogSigner::Offer(Turn* turn) {
   }
 }
 
+// At a mirror. First it keeps evidence if the offer contradicts what it has signed last. Then it
+// cosigns only an offer that is longer than that, matches its own log, and is committed here. True:
+// the offer is settled, either cosigned or dropped.
 Result<bool> LogSigner::Cosign(const Shown& offer, Turn* turn) {
   const ReplicaStatus& status = turn->held.status;
   const Checkpoint& offered = offer.note.checkpoint;
@@ -290,6 +295,8 @@ void LogSigner::NoteContradiction(const Shown& offer, const Turn& turn) {
   for (Contradiction& known : state_.evidence) {
     if (known.first.checkpoint == state_.last->checkpoint) {
       const uint64_t size = known.first.checkpoint.size;
+      // Two notes of the same size are the better evidence: they contradict each other without the
+      // log.
       const bool clearer = known.second.checkpoint.size != size && known.primary == offer.peer &&
                            offer.note.checkpoint.size == size;
       if (clearer) known.second = offer.note;

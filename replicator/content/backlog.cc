@@ -143,8 +143,9 @@ void Backlog::Touch(std::span<const uint64_t> documents) {
 
 // ---- Reading records ---------------------------------------------------------------------------
 
-// The order of fetching depends on the files' times. So no new chunk is given out while unsized
-// closed documents still wait to be read.
+// The newest files are fetched first. So no new chunk is given out while unsized closed documents
+// still wait to be read. The counts only estimate that: unsized documents that are unreadable or
+// open must not block fetching, and there are at most that many of them.
 bool Backlog::KnowsAllTimes() const {
   return to_read_.empty() || unsized_.size() <= unreadable_.size() + open_.size();
 }
@@ -273,6 +274,7 @@ uint64_t Backlog::missing_bytes() const {
   if (!KnowsAllTimes()) return 0;
   uint64_t bytes = bytes_;
   for (const auto& [document, open] : open_) {
+    // An open document still lacks at most `left` full chunks. The rest of its size has come.
     bytes -= open.size - std::min<uint64_t>(open.size, open.left * kChunkBytesMax);
   }
   return bytes;

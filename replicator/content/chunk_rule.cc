@@ -34,6 +34,8 @@ blob::UploadClaim JointClaim(const blob::UploadClaim& before, const blob::Upload
   return std::max(before, next);
 }
 
+// An Abandon gives up all that its uploader has asked for under earlier claims, except `kept`.
+// Claims are ordered by the uploader's run, and then by the round within that run.
 bool GivesUp(const blob::Abandon& abandon, const Digest& chunk, const blob::UploadClaim& claim) {
   return claim.uploader == abandon.claim.uploader && claim < abandon.claim &&
          !std::ranges::binary_search(abandon.kept, chunk);

@@ -120,6 +120,7 @@ struct Exchange::Impl {
     const bool urgent = std::exchange(peer->in.lookup_is_urgent, false);
     LookUpMore(peer);
     if (!event.held.empty()) Emit(Send{event.peer, Held{event.log, std::move(event.held)}});
+    // The missing chunks are refused. The peer is told why only if the cause is disk space.
     if (!event.no_space.empty()) {
       if (event.missing.empty() || event.no_space_cause != Cause::kNoSpace) return;
       return Emit(Send{event.peer, DiskFull{event.log, event.no_space}});
@@ -256,6 +257,7 @@ struct Exchange::Impl {
     if (piece.sent == piece.data.size()) in.seen = 0;
     in.seen = std::max(in.seen, piece.sent);
     if (!peer->packets) Emit(Send{peer->name, PieceAck{in.seen}});
+    // An empty piece is the end mark: the peer has sent all, so what is still awaited was lost.
     if (piece.data.empty()) return AskAgain(peer);
     counters_.received_bytes += piece.data.size();
     const auto asked = in.asked.find(piece.id);
@@ -560,6 +562,7 @@ struct Exchange::Impl {
   std::map<ChunkId, Part> parts_;
   Pushes pushes_;
   SendOrder order_;
+  // After a failed Save, no new chunk is requested before this time.
   int64_t full_until_us_ = 0;
   ExchangeCounters counters_;
 };

@@ -88,7 +88,7 @@ Status PickPayloads(const Store& store, const std::string& log, std::span<const 
     };
     const Status read = store.Pick(log, indices.subspan(next, end - next), give);
     if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
-    // One of the others is damaged.
+    // Pick stops at a damaged record. The rest of this group is read one by one.
     for (; next < end; ++next) {
       ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store, log, indices[next]));
       const std::string_view payload = record.payload;
@@ -184,7 +184,9 @@ Status FileFinder::ReadAll() {
   std::vector<Listed> listed;
   RETURN_IF_ERROR(ListDocuments(&listed));
   all_documents_.reserve(listed.size());
-  // If no row states anything, only the empty files are worth decoding.
+  // "Marks" are a file's size and hashes, for a comparison with what its row states. If no row
+  // states anything, only the empty files are worth decoding (Flaw::kEmptied). Their payload has
+  // the hash of no bytes.
   const bool stated =
       std::ranges::any_of(all_steps_, [](const Step& step) { return step.stated.SayAnything(); });
   const std::string of_nothing = ToHex(Sha256({std::string_view()}));
@@ -391,6 +393,7 @@ Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, u
   // The source of documents may have a mapping of its own, which the log does not hold.
   ASSIGN_OR_RETURN(const bool by_path, HasDocumentAssignedByPath(store, log, as_of));
   if (by_path) return Assignment::kByPath;
+  // The mapping's way of assigning matters only if a folder is captured at all.
   for (const std::string& prefix :
        {kProgressPrefix + std::string(kDocumentsSources), std::string(kDocumentPrefix)}) {
     ASSIGN_OR_RETURN(const bool captured, HasLooseItem(store, log, as_of, prefix));

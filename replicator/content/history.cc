@@ -78,7 +78,9 @@ class HistoryReader {
     return {};
   }
 
-  // A row outside the package counts where it begins or ends a way. Its attachment follows it.
+  // A "way" is a chain of rows from the package to a file, and an "attachment" is the item that
+  // records one row's step (file_finder.h). A row outside the package counts where it begins or
+  // ends a way. The attachment is recorded after its row, so the row is read as of that index.
   Status AddRowsOnTheWay() {
     std::set<uint64_t> ends;
     for (const auto& file : links_.documents) {
@@ -117,6 +119,9 @@ class HistoryReader {
     return package != package_ && package != kNoPackage;
   }
 
+  // Adds each version of the file that has belonged to the package. A "link" is a period of indices
+  // in which the package led to the file, and a "life" one in which a put was the newest version. A
+  // content becomes a FormerFile when either ends: detached if the link ends first.
   Status AddFile(const std::string& item, std::vector<proof::Link> links) {
     std::vector<ItemVersion> versions;  // the oldest first
     for (const uint64_t index : read_.RecordsOf(item))
@@ -142,6 +147,8 @@ class HistoryReader {
           return one.kind == RecordKind::kPut;
         });
         if (!history_.records.at(end).rewrite) {
+          // A deletion that a put in another package follows at once is a move, here with a new
+          // content.
           const bool replaced =
               next != versions.end() &&
               (next->index == end || (next->index == end + 1 && next->package != put.package));

@@ -18,6 +18,9 @@ namespace {
 // wrong clock reports no recovery point. If it does so for longer, the packages become unproven.
 constexpr uint32_t kReportsReadForPackages = 16;
 
+// The newest record that has moved a source to another server and given up its unfinished initial
+// sync; 0: none. That of a folder counts only if paths may assign files: otherwise the rows tell
+// which files are missing.
 Result<uint64_t> InitialSyncLostAt(const Store& store, const std::string& log, uint64_t as_of) {
   std::set<uint64_t, std::greater<>> moves;
   const ItemRange range{

@@ -98,6 +98,7 @@ PackageJudge::~PackageJudge() = default;
 // another column does not make a file arrive that was missing before, or that was lost since.
 Result<std::vector<bool>> PackageJudge::Arriving(const std::string& name,
                                                  const PackageContents& summary) {
+  // Only a named file can arrive. kNotWhole is a lack of this node, which no upload ends.
   const auto may_come = [](const FlawedNeed& need) {
     return need.document != 0 && IsLack(need.flaw) && need.flaw != Flaw::kNotWhole;
   };
@@ -117,7 +118,8 @@ Result<std::vector<bool>> PackageJudge::Arriving(const std::string& name,
     const FlawedNeed& need = summary.flawed[i];
     if (!may_come(need)) continue;
     const auto was = before.find(need.document);
-    // A row that states a new size or hash waits for the new content.
+    // Arriving: the package did not need the file then. Or the file is there and was in order then,
+    // but its row has since stated a new size or hash, and so waits for the new content.
     arriving[i] = was == before.end() ||
                   (need.flaw != Flaw::kNoFile && need.attachment > then && !IsLack(was->second));
   }
@@ -172,10 +174,15 @@ Result<PackageInfo> PackageJudge::Of(const std::string& name, const PackageConte
   }
   needed.arriving = package.arriving_documents > 0;
   if (summary.captured) {
-    // A new mapping is recorded only after its rows.
+    // `captured`: the package has rows of a database. If some of them lead to files (`refers`),
+    // rows assign its files whatever the log's mapping says: a new mapping is recorded only after
+    // the rows that it has rewritten.
     package.assignment = summary.refers ? Assignment::kByRows : rules_.assignment;
     if (rules_.doubtful_files) package.assignment = Assignment::kNone;
   }
+  // The records may not tell all that the package has, in three cases: it existed when a takeover
+  // gave up an unfinished initial sync; a folder is still being copied, whose files may belong to
+  // any package by their paths; or it has rows, and the database is still being copied.
   package.awaits_initial_sync = summary.predates_loss || rules_.unfinished.by_paths ||
                                 (summary.captured && rules_.unfinished.of_rows);
   needed.unproven = needed.unproven || needed.unassigned > 0 ||

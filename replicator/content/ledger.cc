@@ -106,7 +106,8 @@ LedgerStep StepOf(const LedgerPosition& at, std::span<const RecordView> records,
 Result<LedgerStep> StepBack(const Store& store, const std::string& log, const LedgerPosition& at) {
   ASSIGN_OR_RETURN(const Recovered now, store.Recover(log));
   uint64_t to = EpochHistory::CommonIndex(at.epochs, at.index, now.history, now.last_index);
-  // The epochs are the same but the records differ: start again from the beginning.
+  // If the epochs show no change, and no repair explains the step back, nothing tells where the
+  // records differ: start again from the beginning.
   const Result<Digest> root = store.RootAt(log, at.index);
   const bool only_repaired = at.unreadable != 0 && root.ok() && *root == at.root;
   if (to >= at.index && !only_repaired) to = 0;

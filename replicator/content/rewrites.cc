@@ -46,7 +46,9 @@ class Rewrites::Reader {
   Reader(const Store& store, std::string log, uint64_t as_of)
       : store_(store), log_(std::move(log)), as_of_(as_of) {}
 
-  // `home` is the package whose history is asked for.
+  // `asked_package` is the package whose history is asked for. The earlier version is looked for
+  // under the same item, then in a package that the item has just left, then under the table's old
+  // name, and last under the row's old key.
   Result<MaybeVersion> OriginOf(const ItemVersion& put, const ItemVersion* before,
                                 const std::string& asked_package) {
     const bool is_row = IsRowItem(put.item);
@@ -220,8 +222,9 @@ class Rewrites::Reader {
     return MaybeVersion();
   }
 
-  // A table may be renamed only to make way for another one. Unless the mapping has followed it,
-  // its row goes on only if the first copy of that other table has the same values.
+  // A table may be renamed only to make way for another one of its name. `heir` is the row under
+  // the new name. If it has a package, the mapping has followed the rename. Otherwise the row goes
+  // on only if the first copy of that other table has the same values.
   Result<bool> IsLostInSwap(const ItemVersion& deletion, const ItemVersion& heir) {
     const TableName table = ParseItem(deletion.item).table;
     const auto* const was = history_.LastCopy(table, deletion.index);
@@ -279,6 +282,8 @@ class Rewrites::Reader {
   }
 
   using Partners = std::map<uint64_t, ItemVersion>;  // by record
+  // Pairs each deleted row with a row of equal values that was created during its life, or before
+  // `until`. Each is paired once, and `partners` gets both directions.
   Status PairRows(const std::string& package, const TableName& table, uint64_t until,
                   Partners* partners) {
     std::vector<ItemVersion> all;
@@ -289,6 +294,7 @@ class Rewrites::Reader {
     }));
     std::map<uint64_t, const ItemVersion*> born, died;  // each with its put
     for (size_t i = 0; i < all.size(); ++i) {
+      // An item's versions come newest first, so the next entry is the version before this one.
       const bool lived = i + 1 < all.size() && all[i + 1].item == all[i].item &&
                          all[i + 1].kind == RecordKind::kPut;
       if (all[i].kind == RecordKind::kPut && !lived) born[all[i].index] = &all[i];

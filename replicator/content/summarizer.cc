@@ -102,7 +102,9 @@ void PackageSummarizer::Add(const ItemVersion& version, PackageSummary* summary)
   }
 }
 
-// A document counts once, with its worst flaw. The package's own come before the rows.
+// A document counts once, with its worst flaw (the later in Flaw). The package's own come before
+// the rows. An end that an attachment leads to (`last`) replaces one without, because Describe
+// takes the stated name, size and hash from there.
 void PackageSummarizer::Need(PackageNeed need) {
   if (need.end.document != 0) {
     const auto [known, is_new] = state_.places.try_emplace(need.end.document, state_.needs.size());
@@ -145,7 +147,9 @@ Status PackageSummarizer::Finish(PackageSummary* summary) {
   return {};
 }
 
-// The package's own row has the package's code as its key, and has given it its title.
+// Deleted: all items are gone, or only files are left of a package that had rows, or its own row is
+// deleted. That row has given the package its title, and is a "namesake": its key ends the
+// package's name.
 Result<bool> PackageSummarizer::IsDeleted(const PackageSummary& summary) const {
   if (summary.gone || (state_.had_rows && !summary.captured && summary.items == 0)) return true;
   if (!state_.had_namesake) return false;
@@ -171,6 +175,7 @@ Result<bool> PackageSummarizer::IsRegrouped(const std::string& package) {
                    FindItem(store_, options_.log, options_.as_of, package, row.item));
   if (last.kind != RecordKind::kDelete) return false;
   ASSIGN_OR_RETURN(const Rewrites::Fate fate, rewrites_.FateOf(last));
+  // The own row may have changed as it moved. Any other item proves a move only if it is unchanged.
   return titled ? fate != Rewrites::Fate::kDeleted : fate == Rewrites::Fate::kRewritten;
 }
 
@@ -212,7 +217,9 @@ Status PackageSummarizer::FollowRows(PackageSummary* summary) {
   return {};
 }
 
-// During an initial sync, most documents have not come yet. Their marks need no record.
+// The id by which a person accepts this lack (PackageInfo::lacks). It includes the index of the
+// file's newest version, so a second loss gets a new id. During an initial sync, most documents
+// have not come yet. Their ids need no record, which saves the reads of Describe.
 Result<NameId> PackageSummarizer::MarkOfLack(const std::string& package, const PackageNeed& need) {
   const FileEnd& end = need.end;
   if (end.document == 0) return end.number.record == 0 ? MarkOfNumber({}, {}) : end.mark;

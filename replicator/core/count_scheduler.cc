@@ -86,6 +86,7 @@ void CountScheduler::Finish(const std::string& log, int64_t now_us, std::optiona
   // The pause and one interval, rounded to the nearest start of an interval.
   const int64_t pause_us = cpu_us ? PauseUs(*cpu_us) : 0;
   const int64_t due_us = IntervalStartUs(now_us + pause_us + options_.interval_us * 3 / 2);
+  // A job that has counted nothing must not shorten a pause that is still running.
   known.due_us = cpu_us ? due_us : std::max(known.due_us, due_us);
   queue_.insert(KeyOf(log));
   if (!cpu_us) return;

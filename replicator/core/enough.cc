@@ -71,6 +71,7 @@ struct Votes {
         if (node != nullptr && !same) ++replaced;
       }
     }
+    // Exactly half is enough with the heir, because two disjoint halves cannot both contain it.
     const size_t most = 2 * names.size();
     // With two nodes, a new directory under the name of the other proves that the old one is gone.
     majority =
@@ -87,6 +88,8 @@ struct Votes {
 void JudgeVotes(const Votes& votes, const Witness& best, bool own, QuorumJudgement* verdict) {
   const Config& config = best.control.config;
   const std::string& primary = best.control.primary;
+  // If each acknowledgement waits for a mirror, a quorum is enough. Otherwise the primary may have
+  // acknowledged alone, so all members must promise, unless that primary itself is the candidate.
   const bool waits = config.mode == Mode::kMaxProtection && config.RequiredMirrors() > 0;
   const std::string silent = Join(votes.silent, " or ");
   Msg doubt;
@@ -101,6 +104,8 @@ void JudgeVotes(const Votes& votes, const Witness& best, bool own, QuorumJudgeme
             "alone would be missing (the last known primary is {})",
             {ModeName(config.mode), silent, primary});
   }
+  // `whole`: some voter holds all that this epoch has acknowledged. Only then is a later epoch of
+  // the silent nodes the sole doubt, which an operator's assurance can remove.
   const bool whole = votes.Has(primary) || (waits && votes.overlap);
   if (whole && verdict->doubts.empty()) verdict->silent = votes.silent;
   verdict->doubts.push_back(std::move(doubt));
@@ -144,7 +149,8 @@ QuorumJudgement Enough(const std::vector<Witness>& promises, const std::string& 
     verdict.doubts.push_back(Msg("site {} copies the log, but does not count yet", {candidate}));
     if (verdict.better.empty() && !votes.names.empty()) verdict.better = votes.names.front();
   }
-  // But the records before that epoch may have been acknowledged.
+  // The candidate may lack records of the best log's last epoch that only a guest holds. But the
+  // records before that epoch may have been acknowledged, so it must have them all.
   const uint64_t common = EpochHistory::CommonIndex(self->history, self->durable_index,
                                                     best->history, best->durable_index);
   if (common + 1 < best->history.entries().back().first_index) {

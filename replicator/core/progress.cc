@@ -22,6 +22,7 @@ void Progress::BecomeProbing(const Snapshot& at) {
 }
 
 void Progress::BecomeReplicating(uint64_t match, const Snapshot& at) {
+  // A resend comes through here too, so its backoff must survive the reset.
   const int64_t resend_ms = resend_ms_;
   BecomeProbing(at);
   resend_ms_ = resend_ms;

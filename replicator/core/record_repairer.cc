@@ -30,6 +30,7 @@ RecordRepairAnswer AnswerRecordRepair(const LogStore& store, const std::string& 
 Result<CheckedRecords> RecordRepairer::Check(uint64_t from, uint64_t to, size_t bytes_max) {
   ASSIGN_OR_RETURN(CheckedRecords checked, CheckRecords(*store_, log_, from, to, bytes_max));
   for (const auto& [first, last] : checked.damaged.ranges()) {
+    // Damage that was not known yet ends the pause.
     if (damaged_.LastOf(first) < last) Expedite();
   }
   damaged_.Remove(from, checked.ended ? UINT64_MAX - 1 : checked.next - 1);
@@ -103,6 +104,8 @@ Status RecordRepairer::Begin(int64_t now_ms) {
 }
 
 // If the tree's edge before `target` is lost too, it begins at an earlier one that has fewer nodes.
+// An edge has one node for each set bit of its size. So clearing the lowest bit drops one node, and
+// the loop ends at size 0 at the latest.
 void RecordRepairer::BeginAt(uint64_t target, std::set<std::string> wrong) {
   uint64_t size = target - 1;
   Result<merkle::Frontier> before = FrontierAt(*store_, log_, size);

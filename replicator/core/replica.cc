@@ -191,6 +191,7 @@ void Replica::OnPersisted(const Persisted& event) {
     const uint64_t before = std::exchange(durable_index_, done.last_index);
     durable_root_ = done.root;
     if (is_primary()) {
+      // The epoch's first record has just become durable. No heartbeat could leave before that.
       if (before < primary_->start && durable_index_ >= primary_->start) {
         for (auto& [name, peer] : primary_->peers) SendHeartbeat(&peer);
       }
@@ -322,6 +323,7 @@ int64_t Replica::HeardMs(const std::string& peer, int64_t contact_ms, Now now) c
   const auto linked = links_.find(peer);
   if (linked == links_.end() || IsRecent(peer, contact_ms, now)) return contact_ms;
   const LinkBusy& busy = linked->second.busy;
+  // Only a peer that was not silent yet when the queue began is excused by it.
   const bool waits = IsRecent(peer, contact_ms, {.mono_ms = busy.queued_ms});
   return waits ? std::max(contact_ms, busy.heard_ms) : contact_ms;
 }

@@ -362,6 +362,7 @@ class Replica {
   std::string log_uuid_;
   ControlState control_;
   uint64_t control_index_ = 0;
+  // By source: its last position, and the index of its last record.
   std::map<std::string, std::pair<uint64_t, uint64_t>> positions_;
   bool knows_positions_ = true;  // false: they are only those of the records since Reload
 

@@ -28,11 +28,14 @@ Status Replica::OnFence(const FenceRequest& order) {
   RETURN_IF_ERROR(stopped_);
   Reply reply{.ticket = order.ticket};
   reply.fence = {hard_.promised_epoch, hard_.promised_to, commit_index_, MakeWitness()};
+  // Epoch 0 only asks what this node holds, and promises nothing.
   if (order.epoch == 0) {
     actions_.push_back(std::move(reply));
     return {};
   }
   const Msg epoch = Msg("epoch {}", {EpochText(order.epoch)});
+  // An operator may propose only the first epoch of a primary (count 0); the later ones are that
+  // primary's own. An epoch contains its primary's data directory, which the candidate checks.
   const bool foreign = order.candidate == options_.self && !BegunBy(order.epoch, directory_);
   if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign) {
     return {Code::kInvalid, Msg("{} of {} cannot begin now", {epoch, order.candidate})};

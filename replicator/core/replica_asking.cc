@@ -20,6 +20,8 @@ void Replica::Resume() {
   const uint64_t last = history_.LastEpoch();
   PromoteRequest order =
       NextOwnEpoch("node " + options_.self + " restarted and goes on as primary");
+  // It resumes only if it began the log's last epoch with this data directory, has promised no
+  // other primary's epoch since, and has no alarm. The count may also have overflowed.
   if (last_index_ == 0 || !BegunBy(last, directory_) || !SamePrimary(last, order.epoch) ||
       !hard_.alarm.empty()) {
     return;
@@ -87,6 +89,7 @@ void Replica::OnRefusedPromise(const std::string& from, const Refusal& refusal) 
 
 // Asks for the epoch after `epoch`, which this node began earlier, but its disk has forgotten.
 void Replica::RaiseAsked(uint64_t epoch) {
+  // The count has overflowed, so the next epoch is not this node's. An operator must fail over.
   if (EpochCount(epoch + 1) == 0) return asking_.reset();
   asking_->order.epoch = hard_.promised_epoch = hard_.seen_epoch = epoch + 1;
   asking_->promised.clear();

@@ -99,6 +99,8 @@ PromoteRequest Replica::NextOwnEpoch(std::string reason, std::string actor) cons
 QuorumJudgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
   std::vector<Witness> witnesses = {MakeWitness()};
   for (const auto& [name, peer] : primary_->peers) {
+    // Guests are passed as witnesses without a promise. Enough gives them no vote, but a member
+    // that answers from a new data directory proves that its old one is gone.
     if (Counts(peer) && !promised.contains(name)) continue;
     witnesses.push_back({.name = name,
                          .directory = peer.directory,
@@ -118,6 +120,7 @@ Status Replica::Change(PromoteRequest order) {
   }
   const bool as_before =
       order.state.config == control_.config && SamePrimary(order.epoch, primary_->epoch);
+  // No promise is needed if the primary and the configuration stay, or if this node is enough.
   if (as_before || JudgeOwn({}).doubts.empty()) {
     BeginEpoch(std::move(order));
     return {};

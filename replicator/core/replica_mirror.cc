@@ -157,6 +157,7 @@ void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat) {
 }
 
 Position Replica::MakePosition(uint64_t seq) const {
+  // With the first record of the primary's epoch, our history is the primary's, and is not sent.
   const bool begun = history_.LastEpoch() == following_.epoch;
   return {.epoch = following_.epoch,
           .seq = seq,
@@ -195,6 +196,8 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
   const uint64_t last = batch.last_index();
   following_.last_index = std::max(following_.last_index, last);
   if (prev > last_index_) return SendTo(from, MakePosition(0));
+  // The primary sends its history only until we have acknowledged the first record of its epoch.
+  // Without one, our whole log is a prefix of the primary's.
   const bool begun = entries.history.entries().empty();
   const uint64_t common =
       begun ? last_index_

@@ -80,6 +80,7 @@ void Replica::OnPosition(const std::string& from, const Position& position) {
   if (!replaced && progress.HasLostRecords(position)) {
     // The mirror has lost acknowledged records: an old disk, a failing one, or a repair. Begin the
     // next epoch, so that the mirror is not a witness until it holds that epoch's first record.
+    // (HasLostRecords compares with the last heartbeat, so the reset above has not changed it.)
     if (!Counts(*peer)) return;
     return Change(NextOwnEpoch(from + " holds less than it acknowledged")).IgnoreError();
   }

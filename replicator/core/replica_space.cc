@@ -72,6 +72,7 @@ Status Replica::CheckSpace(const AppendRequest& request) const {
   const Peer* const full = NeededMirrorWithoutSpace();
   if (full == nullptr || use != SpaceUse::kTakes) return {};
   const auto known = positions_.find(request.source);
+  // A repeated append adds no record.
   if (known != positions_.end() && request.position <= known->second.first) return {};
   // Others wait, as they do for any mirror. The agent of the uploads must go on to its deletions.
   return TakesNothingMore(IsSourceOfUploads(request.source) ? Code::kFull : Code::kUnavailable,
@@ -86,6 +87,8 @@ void Replica::CountSpace(const AppendRequest& request) {
   used.Add(DiskBytesOfDrafts(request.drafts), SpareLimit(space_, frees), now_.mono_ms);
 }
 
+// The record up to which a full mirror may take records from its spare space; 0: none; or
+// kOnlyServes. `catches_up`: space is freed as soon as all records are held, so all of them count.
 uint64_t Replica::FreesTo(const Peer& peer) const {
   if (peer.no_space.empty()) return 0;
   if (space_.catches_up) return last_index_;

@@ -78,7 +78,10 @@ Status ErasureCoordinator::SaveWaits() {
   return {};
 }
 
-// After a failover with a loss, the indices of an order may mean other records.
+// After a failover with a loss, the indices of an order may mean other records. An order "fits"
+// while the log has its root; if the root cannot be read, the last answer stands. `unnamed` says
+// that the ledger may lack the order's puts, so it is stored before they are published as erased.
+// An order that stops fitting has "lapsed": the ledger is rebuilt before that flag is cleared.
 Status ErasureCoordinator::Refit() {
   std::map<std::string, size_t> fitting;
   std::vector<std::string> lapsed;
@@ -211,6 +214,7 @@ Status ErasureCoordinator::Poll(bool changed) {
   return status;
 }
 
+// Stores, once, how long the log was when this node joined it; see WasErasedBefore.
 Status ErasureCoordinator::NoteJoining() {
   const ReplicaStatus& status = facts_.status;
   const bool knows_length = status.role == Role::kPrimary || status.primary_last_index != 0;
@@ -240,6 +244,7 @@ Status ErasureCoordinator::NoteCancel(const ErasureEntry& entry, Order* order) {
   }
   if (by.empty()) return {};
   own.cancelled_by = by;  // at once, also if the disk is full
+  // A committed cancel of an order that nobody has signed here needs no copy on this disk.
   return entry.cancelled.index != 0 && own.person.empty() ? Status() : Remember(entry.id, own);
 }
 
@@ -247,6 +252,7 @@ Status ErasureCoordinator::CountWait(const ErasureEntry& entry, int64_t passed_m
   LocalErasure& own = order->own;
   const bool was_waiting = order->waits;
   order->waits = !own.done && own.cancelled_by.empty() && UnsignedSites(entry, own, facts_).empty();
+  // The time since the last poll counts only if the order was waiting at both ends of it.
   if (!order->waits || !was_waiting || own.waited_ms >= facts_.wait_ms) return {};
   own.waited_ms += passed_ms;
   const int64_t every_ms = std::min<int64_t>(facts_.wait_ms / 100, 60'000);
@@ -362,7 +368,8 @@ Status ErasureCoordinator::Decide(const ErasureEntry& entry, Order* order) {
   return Refit();
 }
 
-// Only what is not whole here is given up, so this costs no content.
+// For an order that was carried out before this node could hold the contents: it stops asking for
+// them. Only what is not whole here is given up, so this costs no content and needs no signature.
 Status ErasureCoordinator::Accept(const ErasureEntry& entry, Order* order) {
   if (facts_.recovering) return {Code::kUnavailable, Msg("not all packs were read")};
   ASSIGN_OR_RETURN(const ErasureSurvey survey, Survey(entry.order));
@@ -398,6 +405,9 @@ Status ErasureCoordinator::Accept(const ErasureEntry& entry, Order* order) {
   return {};
 }
 
+// Takes the puts out of the ledger, and then deletes the chunks if this node has decided so
+// (`done`). `order->swept` holds for this run only, and `own.swept` is durable: once that is set, a
+// later sweep is a repetition (`again`), which spares the chunks of new uploads.
 Status ErasureCoordinator::Sweep(const std::string& id, Order* order) {
   const LogAsOf then = AsOf(order->own.size);
   if (!order->dropped) {

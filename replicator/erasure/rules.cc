@@ -12,7 +12,9 @@ namespace {
 constexpr uint64_t kLocalErasureFormat = 1;
 constexpr uint64_t kOwnDone = 1, kOwnSwept = 2, kOwnUnnamed = 4;
 
-// Two mirrors may have no link with each other. The primary has one with each, and checks both.
+// Whether a signature counts although this node cannot verify it. That is so only between two
+// mirrors, which may have no link and so no keys of each other. The primary has a link with each,
+// and checks both.
 bool CountsUnchecked(const std::string& site, const ErasureFacts& facts) {
   return facts.status.role == Role::kMirror && site != facts.status.primary &&
          std::ranges::none_of(facts.keys, [&](const NoteKey& key) { return key.Site() == site; });
@@ -81,7 +83,7 @@ Result<LocalErasure> DecodeLocalErasure(std::string_view bytes) {
   return own;
 }
 
-// The order's author could leave a site out.
+// The order's author could leave a site out, so this node and all present nodes must sign too.
 std::vector<std::string> UnsignedSites(const ErasureEntry& entry, const LocalErasure& own,
                                        const ErasureFacts& facts) {
   std::set<std::string> sites(entry.order.sites.begin(), entry.order.sites.end());

@@ -243,6 +243,7 @@ Result<ErasureSurvey> SurveyErasure(const LogAsOf& log, std::span<const uint64_t
     RETURN_IF_ERROR(AddVersionsOf(
         log, {.package = name.first, .item_prefix = item},
         [&item](const std::string& one) { return one == item; }, &found));
+    // The versions came newest first, and the search needs them ascending.
     std::ranges::reverse(found.superseded);
     for (const uint64_t index : indices) {
       const auto put =

@@ -385,6 +385,8 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   }
   plan.drains = plan.old_primary_answers && !stays && !plan.candidate_stopped;
   plan.outlook = JudgeCompleteness(request.to, expected);
+  // A guest (a node that copies the log but has no vote yet) cannot take over from a working
+  // primary, unless this is a failover that accepts a loss.
   if (plan.drains && plan.outlook.guest && (request.switchover || !request.accept_loss)) {
     return Refuse(Msg("site {} copies the log, but does not count yet", {request.to}),
                   IsRefused(*old_primary, nodes)
