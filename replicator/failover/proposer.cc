@@ -118,8 +118,9 @@ Proposer::Next Proposer::OnStatus(const Answer& answer) {
   return Do(Confirm{AccountLines(nodes, request_, plan_)}, &Proposer::OnConfirmed);
 }
 
-// The tool's own view is not enough to leave a node out. So it polls again until no node is linked
-// to that one, or has heard it for long. Returns nothing when the wait is over, or has failed.
+// `Request::without` names lost nodes, but the tool may be the only one that cannot reach them. So
+// it polls until no node is linked to them, or kListenMs have passed. It fails if a node hears one
+// meanwhile. Returns nothing when the wait is over, and also after a failure: see result_.status.
 Proposer::Next Proposer::Listen(const std::vector<NodeFact>& nodes, Handler again) {
   if (!listening_since_ms_) listening_since_ms_ = now_ms_;
   const int64_t since_ms = asked_ms_ - *listening_since_ms_;
@@ -145,7 +146,8 @@ bool Proposer::AwaitsDocuments(const Completeness& proof) const {
   return proof.checking && !request_.accept_loss && now_ms_ < phase_until_ms_;
 }
 
-// A loss that is possible needs the operator's consent.
+// A possible loss needs the operator's consent. That is --accept-loss, or an *assurance*: with
+// --without he vouches that the lost nodes have not gone on alone, if that is the only doubt.
 Status Proposer::CheckLoss(const Completeness& proof) {
   if (proof.proven() || request_.accept_loss || !AssuranceOf(request_, proof).empty()) return {};
   result_.better = proof.better;
@@ -381,7 +383,8 @@ ControlState Proposer::NextState(const NodeFact& latest, const Completeness& pro
   state.lossy = !proof.records_proven && state.assurance.empty();
   for (Member& member : state.config.members) {
     const NodeFact* node = FindNode(promises_, member.name);
-    // Where a loss is accepted, new disks may count at once.
+    // A member counts only with the data directory that the epoch names. The candidate's must
+    // count; where a loss is accepted, the new disks of the others may count at once too.
     if (node != nullptr && (state.lossy || member.name == request_.to)) {
       member.directory = node->held.directory;
     }

@@ -11,6 +11,10 @@
 //   }
 //   … proposer.result() …
 //
+// A *promise*, or fence, binds a node to an epoch and its candidate: the node takes no more records
+// of an older epoch. The *account* is the text that tells the operator what may be lost. To *drain*
+// is to pause a primary that still answers, until the candidate has all its records.
+//
 // Two operators may do this at the same time, for different candidates. Each node gives its promise
 // to one of them. The other one tries again with a higher epoch after a random wait, unless there
 // is a new primary by then. If the promises show that the other failover had already ended, and

@@ -64,9 +64,11 @@ bool Sender::IsOpenCopy(const Queue::Item& item) const {
 bool Sender::Fill(int64_t now_us, bool catch_up_may_go, std::string* packet) {
   paused_until_us_.reset();
   const size_t window_bytes = window_.bytes();
+  // Only kPrompt and starved loads may exceed the window, and only up to this limit.
   if (in_flight_ >= window_bytes + std::max(window_bytes / 2, kBeyondWindowMin)) return false;
   const Turn turn{.now_us = now_us, .catch_up_may_go = catch_up_may_go};
   const auto sends = [&](Load load) { return Send(load, turn, packet); };
+  // First a load that has starved, then kPrompt, and then the others as window and pacing allow.
   for (const Load load : kLoadsInWindow) {
     const size_t passed = passed_[static_cast<size_t>(load)];
     if (passed >= kPassedPiecesMax * window_.piece_bytes() && sends(load)) return true;
@@ -111,6 +113,7 @@ bool Sender::Send(Load load, const Turn& turn, std::string* packet) {
   ++packets_;
   sent_us_ = turn.now_us;
   window_.Sent(bytes, turn.now_us);
+  // Each byte sent makes up for kPassedPiecesMax bytes that went ahead of this load.
   passed -= std::min(passed, kPassedPiecesMax * bytes);
   for (const Load lower : kLoadsInWindow) {
     if (lower > load && Waits(lower, turn)) passed_[static_cast<size_t>(lower)] += bytes;
@@ -118,7 +121,8 @@ bool Sender::Send(Load load, const Turn& turn, std::string* packet) {
   return true;
 }
 
-// Whether a parcel that has begun comes before this item.
+// Whether an open parcel of its lane must end first, to keep the order. The records of one log are
+// a lane. All other messages have the empty name, and of these the contents are a lane apart.
 bool Sender::IsBusy(const Queue::Item& item) const {
   return std::ranges::any_of(open_, [&item](const Parcel& parcel) {
     const bool contents = parcel.rank == SendRank::kContents;
@@ -157,6 +161,8 @@ Body Sender::AppendWhole(Load load, int64_t now_us, std::string* packet) {
   take([&] { return NextWhole(!prompt); }, 1);
   take(control, 1);
   if (count == 0) return Body::kNone;
+  // Compression does not pay on a fast link, or for few bytes on a short one. After an idle time no
+  // record waits for this packet, so the time for it does not matter.
   const bool in_vain = !idle && (window_.IsFast(now_us) ||
                                  (round_trip_is_short_ && in_flight_ + plain.size() <= kFewBytes));
   const bool worth_a_stream = streams_ || (idle && packets_ >= kLastingLinkPackets);
@@ -250,6 +256,7 @@ Status Sender::Acknowledged(uint64_t packets, int64_t now_us) {
 void Sender::Cut() {
   open_.remove_if([](const Parcel& parcel) { return parcel.records.first == 0; });
   unsure_.splice(unsure_.end(), open_);
+  // No acknowledgement on the next link may drop these. Resume decides about them.
   for (Parcel& parcel : unsure_) parcel.last_packet = UINT64_MAX;
   queue_ = Queue({});
   window_ = Window();

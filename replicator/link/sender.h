@@ -67,7 +67,8 @@ class Sender {
   const Window& window() const { return window_; }
 
  private:
-  // What a packet carries. The first goes first.
+  // What a packet carries, by falling priority. kPrompt: control messages and small batches of new
+  // records. kBacklog: small batches of a log that has many waiting. Both travel whole.
   enum class Load : uint8_t { kPrompt, kNewPieces, kBacklog, kCatchUpPieces, kContentPieces };
   static constexpr std::array kLoadsInWindow = {Load::kNewPieces, Load::kBacklog,
                                                 Load::kCatchUpPieces, Load::kContentPieces};

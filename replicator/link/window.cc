@@ -140,6 +140,8 @@ void Window::Adjust(const Means& means, int64_t now_us) {
 
 // While a queue stands, the round trip shrinks by the same share as the bytes in flight.
 void Window::JudgeTest(const Means& means, int64_t now_us) {
+  // The shares by which the bytes in flight and the round trip have fallen. The thresholds below
+  // are heuristics: a fall of 5 % is measurable, and 85 % of it counts as the same share.
   const double fewer = 1 - means.in_flight / test_->last.in_flight;
   const double shorter = 1 - means.trip_us / test_->last.trip_us;
   const bool is_clear = fewer > 0.05;
@@ -152,6 +154,7 @@ void Window::JudgeTest(const Means& means, int64_t now_us) {
     return;
   }
   const Test test = *std::exchange(test_, std::nullopt);
+  // The link was saturated before the test, or the test cannot tell: then the window grows slowly.
   const bool was_full = test.has_found_queue || !is_clear || shorter > fewer / 2;
   growth_ = was_full ? kSlowGrowth : kFastGrowth;
   const bool was_right = was_full && !test.has_found_queue;

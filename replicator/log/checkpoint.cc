@@ -20,6 +20,7 @@ constexpr std::string_view kPlainInOrigins = ".-_";
 std::string_view CutCheckpointNote(std::string_view* rest) {
   const std::string_view all = *rest;
   for (int line = 0; line < 4; ++line) CutBefore('\n', rest);
+  // A signature's line begins with an em dash.
   while (rest->starts_with("\xe2\x80\x94")) CutBefore('\n', rest);
   return all.substr(0, all.size() - rest->size());
 }

@@ -9,6 +9,10 @@
 namespace kembar {
 namespace {
 
+// Record::time_us never falls. While the primary's clock is behind it, records repeat the last
+// time_us (the log *stalls*), and have the clock's time in clock_us, which is otherwise 0.
+// RecordTime is clock_us if that is set, and else time_us.
+//
 // Searches among the records up to `last`.
 struct TimeSearch {
   // A binary search for the last record for which `holds` is true. The caller knows that it is true
@@ -67,6 +71,8 @@ Result<uint64_t> SearchTime(const RecordAtFn& read, uint64_t last, int64_t time_
     ASSIGN_OR_RETURN(const std::optional<int64_t> stalled_us,
                      search.FindStalledTime(found, time_us - before_us));
     if (!stalled_us) break;
+    // `ahead` is the last record before the stall. `by_clock` is the last one in the stall whose
+    // own clock is not after `time_us`.
     ASSIGN_OR_RETURN(const uint64_t ahead, search.LastThat(found, [&](const Record& record) {
       return record.time_us < *stalled_us ||
              (record.time_us == *stalled_us && record.clock_us == 0);

@@ -15,7 +15,9 @@
 namespace kembar {
 namespace {
 
-// 0: the initial sync is not finished. An agent of version 0.1.0 does not say that.
+// 0: the initial sync is not finished. An agent of version 0.1.0 writes empty reports, so their
+// record's time counts. `until_us` is by the agent's clock, which may be ahead; the record's time
+// less the report's age (`behind_ms`) is the same moment by the primary's clock.
 int64_t RecoveryPointOfReport(const LoggedVersion& version) {
   if (version.deleted) return 0;
   const std::optional<CaptureReport> report = DecodeCaptureReport(version.payload);
@@ -32,6 +34,8 @@ Result<RecordsBySource> FindOpenFirstTransactions(LogHistory* log, uint64_t as_o
   static_assert(kParts.starts_with(kBoth) && kParts < kTransactionPrefix &&
                 std::string_view(kTransactionPrefix).starts_with(kBoth));
   RecordsBySource open;
+  // One listing has both items of a source, sorted by name: first the marker of an unfinished
+  // transaction, then that of a finished one. A source with any of the latter is past its first.
   const HistoryQuery parts_then_ends{kNoPackage, std::string(kBoth), as_of};
   RETURN_IF_ERROR(log->Versions(parts_then_ends, [&open](const LoggedVersion& one) {
     const ItemName name = ParseItem(one.item);
@@ -42,8 +46,9 @@ Result<RecordsBySource> FindOpenFirstTransactions(LogHistory* log, uint64_t as_o
   return open;
 }
 
-// Adds to `signs` the newest sign of each capture, and removes those that were retired after it. A
-// capture claims its source before it records anything. One that cannot begin has only its alarm.
+// Adds to `signs` the newest record that shows each capture to exist: its claim, alarm or report.
+// It removes the captures that were retired after that. A capture claims its source before it
+// records anything. One that cannot begin has only its alarm.
 Result<RecordsBySource> FindActiveCaptures(LogHistory* log, uint64_t last, RecordsBySource signs) {
   RecordsBySource retired;
   const auto take = [&](const LoggedVersion& one) {
@@ -87,6 +92,7 @@ Result<bool> WereAllTablesRead(LogHistory* log, uint64_t as_of) {
   tables.with_payload = tables.strict = true;
   const Status listed = log->Versions(tables, [&all](const LoggedVersion& one) {
     const auto shape = capture::DecodeTable(one.payload);  // a deletion has none
+    // An empty `storage` says that the table awaits a copy (database_items.h).
     all = all && !(shape.ok() && shape->storage.empty() && shape->identity.table != 0);
     return all;
   });

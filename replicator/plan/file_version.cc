@@ -15,6 +15,8 @@ namespace {
 // An application may close a file just after it has committed the row.
 constexpr int64_t kFileAfterRowUs = 2'000'000;
 
+// When the content was written: the file's ctime, or its mtime if that is not known. It cannot be
+// later than the log's first record of this content, whatever the office's clock says.
 int64_t WrittenUs(const LoggedContent& content) {
   const Document& file = content.document;
   return std::min(file.ReceivedUs(content.time_us),
@@ -54,11 +56,18 @@ Result<std::optional<int64_t>> RowsArrivedUntil(LogHistory* log, uint64_t as_of)
   const HistoryQuery query{kNoPackage, kProgressPrefix, as_of, /*older=*/false,
                            /*with_payload=*/true};
   RETURN_IF_ERROR(log->Versions(query, [&until_us](const LoggedVersion& one) {
+    // A capture reports its recovery point in its item "progress/SOURCE". To save records, a
+    // folder's report may carry that of the database, so both kinds of item are read.
     CarriedReports reports = DecodeCarriedReports(one.item, one.payload);
     reports[ParseItem(one.item).key] = DecodeCaptureReport(one.payload).value_or(CaptureReport());
     for (const auto& [source, report] : reports) {
       if (!source.starts_with(kDatabaseSources)) continue;
+      // `until_us` is by the agent's clock, which may be ahead. The record's time less the age of
+      // that point (`behind_ms`) is the same moment by the primary's clock. The earlier one is
+      // safe.
       const int64_t its_us = std::min(report.until_us, one.time_us - report.behind_ms * 1'000);
+      // A log captures one database, so these are its older and newer reports, or those of a
+      // retired predecessor. Each is a lower bound, so the latest counts.
       until_us = std::max(until_us.value_or(0), its_us);
     }
     return true;
@@ -97,6 +106,8 @@ const LoggedContent* ChooseVersion(const LoggedContents& contents,
                                    const std::vector<StatedFile>& stated, const Transit& transit) {
   if (contents.empty()) return nullptr;
   const auto fits = [&](size_t at) { return MismatchOf(contents[at], stated) == Flaw::kNone; };
+  // `contents` has the newest first. The first search below goes to later versions, and the second
+  // to earlier ones. An earlier one counts only if the rows may not know its successor yet.
   size_t nearest = 0;
   while (nearest + 1 < contents.size() && contents[nearest].index > transit.as_of) ++nearest;
   if (fits(nearest)) return &contents[nearest];

@@ -51,8 +51,9 @@ Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspe
 // database has reported.
 Result<std::optional<int64_t>> RowsArrivedUntil(LogHistory* log, uint64_t as_of);
 
-// The first way in which the file does not fit its rows (file_fit.h); kNone: there is none. A row
-// that only names the file has an empty entry in `stated`.
+// The first mismatch between the file and what its rows state (file_fit.h); kNone: there is none. A
+// row that only names the file has an empty entry in `stated`. `had_content`: an earlier version
+// was not empty, so an empty file is Flaw::kEmptied.
 Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated,
                 bool had_content = false);
 inline Flaw MismatchOf(const LoggedContent& content, const std::vector<StatedFile>& stated) {

@@ -20,8 +20,9 @@
 namespace kembar {
 namespace {
 
-// The capture of a database that SPSE has left goes on reporting. Only the other capture, which
-// doubts it, has the limit.
+// The latest recovery point that the cross check (cross_check.h) allows; INT64_MAX: no limit. The
+// capture of a database that SPSE has left goes on reporting. Only the folder's capture, which sees
+// files without rows, reports the limit.
 Result<int64_t> LimitOfDoubts(LogHistory* log, const std::vector<PartProof>& captures,
                               uint64_t as_of) {
   int64_t limit_us = INT64_MAX;
@@ -62,6 +63,7 @@ Result<int64_t> FindRowsRecoveryPoint(LogHistory* log, const AccountScope& scope
     ASSIGN_OR_RETURN(const int64_t limit_us, LimitOfDoubts(log, scope.captures, index));
     until_us = std::min(until_us, limit_us);
   }
+  // The recovery point of everything holds for the rows too.
   return std::max(until_us, scope.safe_until_us);
 }
 
@@ -79,7 +81,9 @@ Result<std::string> StoredMappingAt(LogHistory* log, uint64_t as_of) {
   return std::move(newest.payload);
 }
 
-// A mapping with a table of files is stored in one form: a mark and one key on each line.
+// Sets what the mapping's rules can prove about files. Counting texts is enough, because a mapping
+// with a table of files is stored in one form (tools/common/mapping/mapping.cc): each line of such
+// a rule is a comment prefix that ends in a blank, and then `[[files]]` or `key = JSON`.
 void TakeProofOfMapping(std::string_view stored, RecoveryAccount* account) {
   const auto count = [stored](std::string_view text) {
     size_t found = 0;
@@ -92,6 +96,7 @@ void TakeProofOfMapping(std::string_view stored, RecoveryAccount* account) {
   if (AssignmentOfMapping(stored) != Assignment::kByRows || count(" folder = \"") > 0) return;
   const bool has_others = MappingHasRule(stored, "document") || count(kDoubtfulFiles) > 0;
   account->proof = has_others ? FileProof::kPartial : FileProof::kFull;
+  // Each table of files must name a column with a hash. A "document_column" has only a path.
   account->hashed = !MappingHasRule(stored, "document_column") &&
                     count(" hash = \"") - count(" hash = \"\"") == count(" [[files]]\n");
 }

@@ -30,7 +30,9 @@ Result<std::vector<StatedFile>> StatedAt(LogHistory* log, const NeededDocument& 
   ASSIGN_OR_RETURN(const std::vector<Attachment> rows, RowsOfFile(log, document, index));
   std::vector<StatedFile> stated(rows.size());
   std::ranges::transform(rows, stated.begin(), &Attachment::stated);
-  // A row with a path states nothing. For a file in the package itself, only the flaw tells of it.
+  // A row that only has the file's path states no size or hash, so it gets an empty entry. For a
+  // file in the package itself `document.row` is empty, and only kEmptied shows that a row names
+  // it.
   if (document.flaw == Flaw::kEmptied || (rows.empty() && !document.row.empty()))
     stated.emplace_back();
   return stated;
@@ -44,9 +46,11 @@ Status OfferEarlierFit(LogHistory* log, const std::string& package, const Needed
   if (at == contents.end() || MismatchOf(*at, stated) == Flaw::kNone) return {};
   bool deleted_since = false;
   while (++at != contents.end()) {
+    // The loop goes back in time. A gap between two contents means that the path was deleted.
     deleted_since = deleted_since || at->until + 1 != (at - 1)->index;
     // An empty version helps only a row that states this size.
     if (MismatchOf(at->document, stated, /*had_content=*/true) != Flaw::kNone) continue;
+    // The package's documents at that time tell whether the content was its own, and is stored.
     if (deleted_since || !files->IsKnownIntact(*at)) {
       ASSIGN_OR_RETURN(const auto needed, log->Documents(package, at->until));
       files->NoteIntact(needed);

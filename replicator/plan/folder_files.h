@@ -31,9 +31,9 @@ Status ListFilesBelow(LogHistory* log, const std::string& prefix, uint64_t as_of
 // these is it called.
 using FindNamedSince = std::function<Result<uint64_t>()>;
 
-// Where a way ends whose last row names a folder: the items of `listed`, each with its newest put.
-// A file that was deleted since the row names the folder has the record 0. It is left out if it was
-// never finished, or if it has only got another name in the folder.
+// The files that a row needs by naming their folder: the items of `listed`, each with its newest
+// put. A file that was deleted since the row names the folder has the record 0. It is left out if
+// it was never finished, or if it has only got another name in the folder.
 Result<std::map<std::string, uint64_t>> EndsInFolder(LogHistory* log,
                                                      std::span<const FileInFolder> listed,
                                                      const FindNamedSince& find_since);

@@ -16,6 +16,7 @@ Status ListDamagedToo(LogHistory* log, HistoryQuery query, const LogHistory::Eac
   query.strict = query.with_payload;
   Status listed = log->Versions(query, each);
   if (listed.code() != Code::kCorrupt || !query.with_payload) return listed;
+  // First all versions without payloads, then the readable ones again. The caller keeps the last.
   query.strict = query.with_payload = false;
   RETURN_IF_ERROR(log->Versions(query, each));
   query.with_payload = true;
@@ -131,7 +132,8 @@ std::string PackageLinks::NameOf(const proof::Link& link) const {
   return row != attachments_.end() && row->second.folder.empty() ? row->second.name : "";
 }
 
-// The record of a row comes before that of its attachment.
+// The record of a row comes before that of its attachment, so the period begins at the attachment's
+// previous version. Rows that the package itself holds are left out: no number led to them.
 std::multimap<std::string, proof::Period> PackageLinks::NumberedRows() const {
   std::multimap<std::string, proof::Period> rows;
   for (const auto& [index, row] : attachments_) {

@@ -107,7 +107,8 @@ class InconsistencyFinder {
       if (!IsRowItem(document.row)) continue;
       const NeededDocument later = std::exchange(restored[name], document);
       if (later.flaw == Flaw::kNotWhole) broken_.insert(later.index);
-      // FindHelp tells whether the file's later content fits the earlier row.
+      // The file has changed since `rows_to_`. The flaw is only a placeholder that makes Run call
+      // FindHelp, which tells whether the later content fits the earlier row.
       if (later.index != document.index && !IsLack(document.flaw))
         restored[name].flaw = Flaw::kHashDiffers;
     }
@@ -277,6 +278,8 @@ class InconsistencyFinder {
     for (const Rollback& rollback : std::exchange(rollbacks_, {})) {
       ASSIGN_OR_RETURN(const auto own, FilesOfRow(rollback.document->row, rollback.whole_at));
       ASSIGN_OR_RETURN(const auto then, FilesOfRow(rollback.document->row, rows_.as_of));
+      // At the earlier record this row has fewer whole files or more lost ones: it needs its own
+      // command.
       if (rollback.whole_at != rows_.as_of &&
           (then.first < own.first || then.second > own.second)) {
         rollbacks_.push_back(rollback);
@@ -332,6 +335,8 @@ class InconsistencyFinder {
       ASSIGN_OR_RETURN(const LoggedContents all, files_->Of(document.item));
       ASSIGN_OR_RETURN(const LoggedContents fitting, Fitting(all, document, rows_.as_of));
       ASSIGN_OR_RETURN(const uint64_t chosen, Chosen(all, document, rows_.as_of));
+      // Either the rollback would take a version that does not fit, so the file is kept out of it;
+      // or no version fitted then, so the file and its rows stay as they are.
       if (!fitting.empty() && fitting.front().index != chosen) {
         keep.insert(document.item);
         const bool is_restored =
@@ -499,8 +504,8 @@ Status FindShrunkRows(LogHistory* log, uint64_t safe, uint64_t as_of, const Late
 
 Status FindInPackages(LogHistory* log, const ShortfallScope& scope, const CapturesAsOf& copies,
                       Shortfall* found) {
-  // What happened after the recovery point was recorded after it. The report limits a wrong clock's
-  // harm.
+  // `safe` is the last record before the recovery point: what happened later was recorded later.
+  // The search ends at the folders' last report, which limits the harm of a wrong clock.
   const int64_t recovery_point_us =
       scope.safe_until_us != 0 ? scope.safe_until_us : copies.until_us;
   uint64_t safe = copies.folders_reported_at != 0 ? copies.folders_reported_at : scope.as_of;

@@ -145,6 +145,7 @@ class Gatherer {
     return Pick(std::move(indices), nullptr);
   }
 
+  // Whether records of this package must be withheld.
   bool IsForeign(std::string_view package) const {
     return !with_shared_ && package != kNoPackage && package != package_;
   }
@@ -200,6 +201,8 @@ class Gatherer {
     return {};
   }
 
+  // Whether this put must be withheld: its content (`contents` has this package's) has never
+  // belonged to this package, and another package has used its path.
   Result<bool> IsOfAnother(const RecordView& put, const Links& links,
                            const std::set<Digest>& contents) {
     if (put.package == kWithheldPackage) return true;

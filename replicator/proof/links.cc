@@ -19,6 +19,7 @@ std::map<uint64_t, Period> LivesOf(std::span<const RecordView> entries) {
   for (const RecordView& entry : entries) {
     const bool loose = entry.package == kWithheldPackage || entry.package == kNoPackage;
     const bool by_name = loose || IsDocument(entry.item);
+    // kWithheldPackage is empty, so here it serves as the key for "in any package".
     const RecordView*& before = living[{by_name ? kWithheldPackage : entry.package, entry.item}];
     const bool put = entry.kind == RecordKind::kPut;
     if (before != nullptr &&

@@ -71,6 +71,8 @@ void AddVersionsToStory(const std::vector<const RecordView*>& records, const Lin
   }
 }
 
+// `last` is the document's newest record; null: it has none. The first state that applies wins.
+// `linked_to` is kNoEnd while some link still ties the document to the package.
 void SetStateOfStory(const std::vector<Link>& links, const RecordView* last, FileStory* story) {
   using State = FileStory::State;
   uint64_t linked_to = 0;

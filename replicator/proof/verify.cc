@@ -80,6 +80,7 @@ Status VerifyRecords(Verified* out) {
       return {Code::kInvalid, Msg("its lines are not as Kembar writes them")};
     }
     // A node of an earlier release puts such records into a proof, too.
+    // Their source may not write that item (replicator/schema/authors.h), so they do not count.
     if (IsIgnored(record)) continue;
     own = own || record.package == file.package;
     entries.push_back(std::move(record));
@@ -123,6 +124,7 @@ std::optional<int64_t> TimeOfTwo(std::span<const GoodSignature> signatures) {
   for (const GoodSignature& a : signatures) {
     for (const GoodSignature& b : signatures) {
       const bool timed = a.key.type == NoteKeyType::kCosigning && b.key.type == a.key.type;
+      // Each pair comes in both orders, so `a` is taken as its later signature.
       if (!timed || a.time_s < b.time_s || a.time_s > kProofTimeMaxS) continue;
       if (!AreIndependent(a.key, b.key)) continue;
       earliest = std::min(earliest.value_or(INT64_MAX), a.time_s * 1'000'000);

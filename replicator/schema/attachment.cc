@@ -40,7 +40,7 @@ Attachment AttachmentFrom(const nlohmann::json& json) {
   }
   if (json.contains("document")) out.document = json["document"].get<std::string>();
   out.folder = json.value("folder", "");
-  // A folder that is none must not lead to all documents.
+  // A value that is not "document/PATH/", such as "document/", must not lead to all documents.
   if (!out.folder.empty() && std::ranges::count(FoldersOfDocument(out.folder), out.folder) == 0) {
     out.folder.clear();
     out.document = "";

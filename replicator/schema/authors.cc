@@ -17,6 +17,7 @@ constexpr std::string_view kOutsidePackages = "-";
 
 constexpr unsigned kByCapture = kByDatabase | kByDirectory;
 constexpr unsigned kByPeople = kByPerson | kByImportedPerson;
+// Those who append a record of another source again, by `resubmit` or `import export`.
 constexpr unsigned kByRepeater = kByPeople | kByResubmission;
 constexpr unsigned kByAnybody = 2 * kByProgram - 1;
 
@@ -319,6 +320,7 @@ std::span<const ItemRule> ItemRules() {
 const ItemRule& RuleOf(std::string_view package, std::string_view item) {
   const std::span<const ItemRule> rules = ItemRules();
   const bool outside = package == kOutsidePackages;
+  // The last two rows: "other data of packages", and outside the packages "other items".
   const ItemRule& other = rules[rules.size() - (outside ? 1 : 2)];
   if (LacksItsTableName(item)) return other;
   for (const ItemRule& rule : rules) {
@@ -380,6 +382,8 @@ bool MayRepeat(std::string_view source, std::string_view again, std::string_view
   if (source == again || AuthorOf(again) != kByPerson) return true;
   const bool acknowledges = package == kOutsidePackages && item.starts_with(kAcknowledgedPrefix);
   if (rule.needs != WriteNeeds::kOrder && !acknowledges) return true;
+  // An order or an acknowledgement must have come from a person. An acknowledgement holds for one
+  // institution only. An order must not gain or lose a certificate's authority.
   if (AuthorOf(source) != kByPerson) return false;
   const std::string before = InstitutionOfAuthor(source), now = InstitutionOfAuthor(again);
   return acknowledges ? before == now : before.empty() == now.empty();

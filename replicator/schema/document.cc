@@ -190,6 +190,7 @@ Result<Document> DecodeDocument(std::string_view payload) {
   }
   Reader reader;
   if (!nlohmann::json::sax_parse(payload, &reader)) return corrupt(reader.error);
+  // The last bit is that of "source", which is optional.
   if (!reader.seen.set(std::size(kRequired)).all()) {
     return corrupt(Msg("path, size, mode, mtime_ns, sha256 and chunks are required"));
   }

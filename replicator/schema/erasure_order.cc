@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kErasureIdDigits = 16;
 constexpr size_t kErasureSitesMax = 128;
+// An index has at most 20 digits and a comma. The rest is for the sites and the reason.
 constexpr size_t kErasureOrderBytesMax = 21 * kErasurePutsMax + (size_t{256} << 10);
 constexpr size_t kErasureSealBytesMax = size_t{32} << 10;
 // In the order of ErasureAct.

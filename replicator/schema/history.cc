@@ -19,6 +19,8 @@ void AddRun(SchemaHistory::Records run, const TableRecord* next, TableLineage* c
   if (run.empty() || (next != nullptr && !next->shape)) return;  // its rows were deleted with it
   const TableRecord& first = run.front();
   const uint64_t copied = course->copy != nullptr ? course->copy->index : 0;
+  // A run that began before the last copy counts only if it holds that copy. Otherwise the copy has
+  // superseded its rows, which are left over if nothing has ended the run.
   const bool is_older = course->copy != nullptr && first.index <= copied;
   if (is_older && (first.name != course->copy->name || run.back().index < copied)) {
     if (next == nullptr) course->left_over.insert(first.name);

@@ -24,6 +24,8 @@ std::vector<StoredColumn> StoredColumns(const TableShape& table) {
   return columns;
 }
 
+// Whether column numbers (attnum) mean the same in both. `width` is the highest number that the
+// table has ever used; 0: the numbers are not known.
 bool ShareNumbers(const TableIdentity& a, const TableIdentity& b) {
   return a.width != 0 && b.width != 0 && a.database == b.database && a.table == b.table;
 }
@@ -65,6 +67,7 @@ std::vector<uint32_t> NumbersBetween(const TableShape& table, const TableShape& 
       numbers.push_back(i < old.size() ? old[i].number : ++added);
     return numbers;
   }
+  // Otherwise by name. If the two shapes give a name different numbers, nothing is guessed.
   std::vector<uint32_t> early = NumbersByName(table, before, after);
   std::vector<uint32_t> late = NumbersByName(table, after, before);
   if (early.empty()) return late;
@@ -85,10 +88,12 @@ RowFit::RowFit(const TableShape& from, const TableShape& to, bool missed)
 }
 
 // A change that was missed may have filled a new column, or saved the values of a dropped one.
+// PostgreSQL never reuses a column's number, so one above a shape's `width` was added after it.
 void RowFit::MatchNumbers(const TableShape& from, const TableShape& to, bool missed) {
   const std::vector<StoredColumn> had = StoredColumns(from), has = StoredColumns(to);
   const bool rewritten = from.identity.file != to.identity.file;
-  // The row's own transaction may have dropped the last columns, and added others like them.
+  // `unseen`: the catalog did not show the row's transaction yet when `from` was read. That
+  // transaction may have dropped the last columns, and added others like them.
   const auto is_last = [&had](const StoredColumn& one) { return one.number == had.back().number; };
   const bool may_be_newer = from.identity.unseen && to.identity.width > from.identity.width &&
                             !had.empty() && std::ranges::none_of(has, is_last);

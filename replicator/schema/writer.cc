@@ -54,8 +54,9 @@ bool IsSamePlace(const WriterInstance& a, const WriterInstance& b) {
   return (a.machine == b.machine && a.place == b.place) || ReadSameObject(a, b);
 }
 
-// Another server may have the host name of the new one. Then only the mark tells them apart.
-// A disk that is not mounted hides the mark too. Its agent must still tell of the missing files,
+// Whether a person's order to move the source means this agent. Another server may have the new
+// one's host name; then only `mark`, which the takeover has left in its result, tells them apart. A
+// disk that is not mounted hides that too (`bare`). Its agent must still tell of the missing files,
 // unless it may be the old server's.
 bool IsMeant(const WriterOrder& move, const WriterApplicant& applicant, bool in_old_place) {
   if (!move.host.empty() && move.host != applicant.instance.host) return false;
@@ -188,7 +189,10 @@ WriterDecision JudgeApplicant(const WriterItems& items, const WriterApplicant& a
     if (IsSamePlace(claim.former, instance)) return WriterDecision::kReplaced;
     if (applicant.trace != SourceTrace::kContinues) return WriterDecision::kRefuse;
   }
+  // An old copy must not continue the log. But after a claim on a bare mount point (`astray`), the
+  // real disk looks like an old copy too.
   if (applicant.trace == SourceTrace::kOlder && !claim.astray) return as_other;
+  // It is the writer after a reboot, or a clone of it. Only the claimant's liveness tells which.
   if (as_writer == WriterDecision::kTake || applicant.claimant == Liveness::kGone) return as_writer;
   return applicant.claimant == Liveness::kAlive ? as_other : WriterDecision::kAsk;
 }

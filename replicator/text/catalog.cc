@@ -73,6 +73,7 @@ Msg Recognised(std::string_view english, int depth) {
     best = CurrentPattern(pattern);
     best_values = *std::move(values);
   };
+  // Other programs send the released wording of a pattern, which may differ from what is shown.
   for (const CatalogRow& row : CatalogRows()) consider(ReleasedPattern(row.pattern));
   for (const RewordedPattern& row : CorrectedPatterns()) consider(row.released);
   if (most > 0) {

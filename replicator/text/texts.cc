@@ -43,6 +43,8 @@ std::string PlainNumber(std::string_view text) {
   const size_t first = std::min(text.find_first_of(".,"), text.size());
   const size_t last = text.find_last_of(".,");
   std::string sen;
+  // Both languages use '.' and ',', with opposite meanings. The last one begins the sen (cents),
+  // unless the number can be read as groups of three digits.
   const bool only_groups = last != text.npos && first <= 3 && text[first] == text[last] &&
                            text.size() - last == 4;  // a separator and three digits
   if (last != text.npos && !only_groups) {

@@ -28,8 +28,8 @@ std::string Mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
 uint64_t PercentOf(uint64_t part, uint64_t all) { return all == 0 ? 0 : part * 100 / all; }
 
-// A few new files on their way are daily work. Damage and a lack of disk space have their own
-// alarms.
+// Whether this site is still fetching a backlog of documents, as a new mirror does. A few new files
+// in transit are daily work. Damage and a lack of disk space have their own alarms.
 bool IsBeingFilled(const NodeFacts& node, const LogFacts& log) {
   if (node.documents_refused || !log.space.refused.empty()) return false;
   const auto site = std::ranges::find(log.proof.sites, node.node, &SiteProof::name);
@@ -37,6 +37,8 @@ bool IsBeingFilled(const NodeFacts& node, const LogFacts& log) {
   const bool incomplete = log.packages && log.packages->incomplete > 0;
   // A new mirror gets the rows long before the records of their files.
   const bool gets_records = log.role == Role::kMirror && log.state == LogState::kCatchingUp;
+  // `until_us` is the site's recovery point, and 0 until it has one. `coming`: a linked site has
+  // documents that this one lacks. `fresh`: it has lacked nothing for long.
   if (site->until_us == 0) return log.filling.coming || (gets_records && incomplete);
   return log.filling.coming &&
          (!site->fresh || (incomplete && log.filling.documents > kDocumentsUnderWayMax));
@@ -143,6 +145,7 @@ class AlarmJudge {
 
   void JudgeLog(const LogFacts& status) {
     if (!status.hard.alarm.empty()) Raise(Condition::kLogStopped, {status.hard.alarm});
+    // `hard.alarm` is the stored reason for a stop. A lack of space is raised by JudgeQuota.
     if (!status.trouble.empty() && status.trouble != status.hard.alarm &&
         status.trouble_cause != Cause::kNoSpace) {
       Raise(Condition::kLogStopped, {status.trouble});
@@ -187,6 +190,7 @@ class AlarmJudge {
           {facts_.node, std::to_string(*log.indexed_to),
            std::to_string(std::max(*log.indexed_to, log.durable_index))});
     std::vector<Alarm> damage = DamageAlarms(facts_, log);
+    // An alarm with a key is one that a person can acknowledge.
     std::erase_if(damage, [](const Alarm& alarm) { return !alarm.key.empty(); });
     RaiseAll(damage);
     JudgeQuota(log.space);
@@ -196,6 +200,7 @@ class AlarmJudge {
     if (!ReadsOldReports(log)) RaiseAll(log.incidents);
     RaiseAll(log.erasures);
     RaiseAll(log.signing.alarms);
+    // The occasion holds both counts, so that more data raises an acknowledged alarm again.
     if (log.quarantines > 0 || log.late > 0) {
       // Each data directory counts its quarantine sets from the beginning.
       std::string occasion = facts_.node_uuid + "/" + std::to_string(log.quarantines);
@@ -237,7 +242,8 @@ class AlarmJudge {
     JudgeReports(log);
   }
 
-  // A site that is being filled cannot tell which gaps will stay, so nobody can accept them there.
+  // A site that is being filled cannot tell which gaps will stay, so nobody can accept them there:
+  // its subjects get the suffix kLackedHere, which GapsOf and AcceptedGaps::Split never accept.
   void JudgeIncomplete(const LogFacts& log) {
     const bool is_filled = IsBeingFilled(facts_, log);
     if (is_filled) Raise(Condition::kBeingFilled, {facts_.node});
@@ -284,7 +290,8 @@ class AlarmJudge {
   }
 
   void JudgeSource(const LogFacts& log, const SourceSeen& source) {
-    // The log keeps an agent's last alarms, even when its files have stopped arriving.
+    // The log keeps an agent's last alarms, even when its files have stopped arriving. So a backlog
+    // stays the cause, with the advice to wait, only while the capture's report still proves one.
     const auto capture = std::ranges::find(log.proof.captures, source.source, &PartProof::name);
     std::vector<Alarm> reported = source.alarms;
     for (Alarm& alarm : reported) {
@@ -314,7 +321,8 @@ class AlarmJudge {
       }
       const auto seen = std::ranges::find(log.sources, capture.name, &SourceSeen::source);
       if (capture.fresh || capture.time_us == 0 || seen == log.sources.end()) continue;
-      if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;    // JudgeSource has told it
+      if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;  // JudgeSource has told it
+      // Such a capture doubts the other source (cross_check.h), which PlaceAlarms has raised.
       if (capture.doubt.level == SourceDoubt::Level::kAlarm) continue;  // it works, and holds back
       Raise(Condition::kSourceStale, {capture.name}).since_us = capture.time_us;
       alarms_.back().cause = capture.backlog.cause;

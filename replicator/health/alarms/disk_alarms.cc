@@ -42,6 +42,8 @@ std::optional<Alarm> JudgeFreeBytes(const NodeFacts& facts) {
   const DiskFill& fill = facts.disk_fill;
   const uint64_t percent = PercentUsed(fill.used_bytes, facts.disk_free_bytes);
   if (percent < kMostlyUsedPercent) return std::nullopt;
+  // Only a note, by a heuristic: the free space is still several times the limit below which
+  // documents are refused, and all logs could double.
   if (facts.disk_free_bytes >=
       std::max(kAmpleReserves * facts.space_needed_bytes, fill.own_bytes)) {
     return Alarm{Condition::kDiskMostlyUsed, {std::to_string(percent)}};

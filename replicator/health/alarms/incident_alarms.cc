@@ -11,6 +11,7 @@
 namespace kembar {
 
 Alarm IncidentAlarm(const Incident& incident) {
+  // In the order of IncidentKind.
   constexpr Condition kOfKind[] = {Condition::kFilesLost,       Condition::kRowsLost,
                                    Condition::kDirectoryHidden, Condition::kRowsLost,
                                    Condition::kDatabaseSetBack, Condition::kDatabaseRecreated};
@@ -30,6 +31,9 @@ Alarm IncidentAlarm(const Incident& incident) {
       .tables = incident.tables};
   // Large objects count like a table, but have no such name.
   std::erase_if(alarm.tables, [](const std::string& name) { return name.find('.') == name.npos; });
+  // `values` follow the placeholders of the condition's sentence. The two milder conditions below
+  // have other ones. An expiry is the application's own clean-up: its sentence has the tables
+  // instead of the number of packages, and no worth.
   if (SpoilsNewest(incident)) return alarm;
   if (incident.expiry) {
     alarm.condition = Condition::kRowsExpired;

@@ -29,6 +29,8 @@ Msg ReasonOfDoubt(const SourceDoubt& doubt, const PartProof& doubted) {
       {doubt.unmatched});
 }
 
+// The `witness` is the capture that has recorded one half of new bids, their rows or their files.
+// The `doubted` one, of the other kind, should have recorded the other half (cross_check.h).
 Alarm DoubtAlarm(const PartProof& witness, const PartProof& doubted) {
   Alarm alarm{.condition = Condition::kFilesWithoutRows,
               .source = doubted.name,

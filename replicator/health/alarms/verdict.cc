@@ -67,6 +67,7 @@ class SafetyJudge {
     if (quiet && reasons_.empty()) reasons_ = symptoms_;
     reasons_.insert(reasons_.end(), facts_.alarms.begin(), facts_.alarms.end());
     verdict_.reasons = WorstFirst(std::move(reasons_));
+    // With IsWorse as the order, the minimum is the worse of the two.
     verdict_.severity = std::min(WorstOf(verdict_.reasons), facts_.other_alarms, IsWorse);
     if (!verdict_.safe && verdict_.severity == Severity::kOk)
       verdict_.severity = Severity::kUnknown;
@@ -87,6 +88,7 @@ class SafetyJudge {
 
   void JudgeSources() {
     const LogProof& proof = facts_.proof;
+    // The log has neither a capture nor a record with data, or this site cannot see them yet.
     if (proof.captures.empty() && proof.last_record_us == 0) {
       if (const Alarm* const unknown = FindAlarmOf(facts_.alarms, {Condition::kIndexBuilding})) {
         return AddFailed("source", 0, *unknown);
@@ -130,6 +132,8 @@ class SafetyJudge {
   // The recovery point is that of all mirrors that keep up. If these are too few, it is that of the
   // mirrors which hold the most.
   void JudgeSites() {
+    // SiteProof::until_us is a site's recovery point (0: none). It is `fresh`, or keeps up, if it
+    // has lacked no record and no document for long.
     std::vector<SiteProof> mirrors;
     bool primary_whole = true;
     for (const SiteProof& site : facts_.proof.sites) {

@@ -19,7 +19,8 @@
 namespace kembar {
 namespace {
 
-// All rows, so that a condition's number is its place.
+// All rows, sorted so that a condition's number is its index. `rank` keeps the order in which the
+// tables list them.
 std::vector<ConditionInfo> JoinedTable() {
   namespace parts = condition_table;
   std::vector<ConditionInfo> table;
@@ -133,6 +134,7 @@ bool Explains(const Alarm& cause, const Alarm& symptom) {
   if (cause.condition == symptom.condition || (!one.empty() && !other.empty() && one != other))
     return false;
   const Effects& effects = InfoOf(cause.condition).effects;
+  // A symptom that names a fault as its cause follows only from an alarm about that same fault.
   if (symptom.cause != Cause::kNone && !IsBacklog(symptom.cause)) {
     if (!other.empty() && std::ranges::count(effects.causes, symptom.cause) > 0) return true;
     if (symptom.cause != cause.cause) return false;
@@ -152,7 +154,8 @@ std::string IdentityOf(const Alarm& alarm) {
   return names_cause ? identity + " " + std::string(CauseName(alarm.cause)) : identity;
 }
 
-// Values are sent and stored as English writes them.
+// Values are sent and stored as English writes them. One with blanks may be a sentence of ours, so
+// it becomes Msg::Finished, which is matched against the patterns for translation.
 Msg AlarmMsg(const Alarm& alarm) {
   std::vector<Msg> values;
   const auto& fields = InfoOf(alarm.condition).fields;

@@ -64,8 +64,10 @@ std::vector<NextStep> StepsOfFault(const SituationFacts& facts, const LocalFault
            page}};
 }
 
-// A service that is down is started when nothing that it needs is broken. The node needs its own
-// certificate, but no other site. Within a layer, a fault with a repair comes first.
+// The fault to repair first: that of the lowest layer (remedy.h). A service that is down is started
+// after its server and its own certificate are repaired, so it counts as kCertificates at least. It
+// needs no other site, so it comes before kMisfit, a peer's certificate that is not accepted.
+// Otherwise a fault with the steps of a probe comes first, and then one with any repair.
 const LocalFault* FirstFault(const SituationFacts& facts, const std::vector<LocalFault>& faults) {
   const auto order = [&facts](const LocalFault& fault) {
     const bool is_down = fault.found.cause() == Cause::kServiceDown;
@@ -85,6 +87,7 @@ bool IsOfLeftOutSite(const SituationFacts& facts, const Status& found) {
   if (!IsUnreachable(found.cause())) return false;
   const std::vector<Situation> situations = SituationsOf(facts);
   const auto is_left_out = [](const Situation& one) {
+    // MirrorAway gives a left-out mirror kUpkeep. Any other site that is away has kLink.
     return one.kind == Situation::Kind::kMirrorAway && one.layer == Layer::kUpkeep;
   };
   return std::ranges::any_of(situations, is_left_out) &&
@@ -99,12 +102,15 @@ std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
   std::erase_if(unexplained,
                 [&facts](const LocalFault& one) { return IsOfLeftOutSite(facts, one.found); });
   const LocalFault* const fault = FirstFault(facts, unexplained);
+  // Situations that block SPSE are sorted to the front, and their steps always come first.
   const auto first = std::ranges::find_if(
       situations, [](const Situation& one) { return !one.Has(trait::kBlocksSpse); });
   // The probes know more of this server than an alarm of its agent, which may also be out of date.
   // But only the sites know of an incident, a takeover, or another site that is away.
   const auto outranks_fault = [&](const Situation& one) {
     if (one.OnlyWaits(facts)) return false;
+    // An alarm with many possible causes, about this server, is what the probes have examined. It
+    // comes first only if they have found nothing worse than upkeep.
     const bool was_probed = one.Has(trait::kHasCauses) && one.site == facts.here;
     const Layer layer = LayerOfFault(*fault);
     if (!fault->steps.empty() && one.layer == layer && one.site == facts.here) return false;
@@ -123,6 +129,7 @@ std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
     return steps;
   }
   std::vector<NextStep> steps = NextSteps(situations);
+  // `doctor` has just run here, so a step that asks for it is replaced by its result.
   for (NextStep& step : steps) {
     if (!IsDoctorHere(facts, step)) continue;
     const NextStep instead =

@@ -66,8 +66,9 @@ bool IsEffectOf(const SituationFacts& facts, const Situation& symptom, const Sit
                      : SitesExplain(cause.kind, alarm);
 }
 
-// For each of `causes`, the place of the first cause in its chain. It may be its own. What the
-// sites show outranks an alarm that is only a sign of it.
+// For each of `causes`, the index of the first cause in its chain, which may be its own. A symptom
+// keeps the first parent that it gets, and none that would close a cycle. Alarms that only say that
+// a site is silent claim theirs in the second pass, so that a real cause is preferred.
 std::vector<size_t> FirstCauses(const SituationFacts& facts, const std::vector<Situation>& causes) {
   std::vector<size_t> parent(causes.size());
   for (size_t i = 0; i < causes.size(); ++i) parent[i] = i;
@@ -139,6 +140,8 @@ std::vector<Situation> SituationsOf(const SituationFacts& facts) {
   JoinEqualRemedies(&found);
   const auto severity = [&facts](size_t alarm) { return SeverityOf(facts.alarms[alarm].alarm); };
   for (Situation& one : found) std::ranges::stable_sort(one.alarms, IsWorse, severity);
+  // The sorts are stable, so the last one takes precedence: what blocks SPSE, then the severity,
+  // and then the order of PossibleCauses.
   std::ranges::stable_sort(found, IsWorse,
                            [&](const Situation& one) { return severity(one.alarms.front()); });
   std::ranges::stable_sort(found, {},

@@ -21,6 +21,9 @@ using Kind = Situation::Kind;
 using Site = SituationFacts::Site;
 using Steps = std::vector<NextStep>;
 
+// A step is {condition, text, where, command, page} (StepRow in remedy.h). kSite and {site} are
+// StepContext::site, the site with the problem. kOther and {other} are the one that goes on, the
+// *heir*. Swapped() exchanges the two.
 constexpr MsgPattern kIsLost = MsgPattern("the server is lost");
 constexpr std::string_view kInvite = "kembarctl invite {site}";
 constexpr std::string_view kTakeover = "kembarctl takeover --to {other} --without {site}{log}";
@@ -64,6 +67,7 @@ void AddSearch(const StepContext& away, Steps* steps) {
 // The earliest open incident, whose number is the first record after its last good time. Null: an
 // incident has damaged rows.
 const Alarm* FirstIncidentOfFiles(const SituationFacts& facts) {
+  // An id is a decimal text, so a shorter one is smaller.
   const auto number = [](const Alarm& alarm) {
     return std::pair(alarm.Get(Field::kIncident).size(), alarm.Get(Field::kIncident));
   };

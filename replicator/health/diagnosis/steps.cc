@@ -19,7 +19,8 @@
 namespace kembar {
 namespace {
 
-// The place of the only source whose name begins like this. Empty if the office has several.
+// The folder or database address of the only source whose name begins with `kind`. Empty if the
+// office has none or several.
 std::string OnlyPlace(const SituationFacts& facts, std::string_view kind) {
   std::vector<std::string> places;
   for (const auto& [source, place] : facts.places) {
@@ -85,6 +86,7 @@ std::string CommandOfRow(const StepContext& context, const StepRow& row, const s
   return Fill(row.command, {}, [&values](std::string_view name) { return values.at(name); });
 }
 
+// `needed` is a set of flags, each a precondition of a step. All of them must hold.
 bool FactsShow(const StepContext& context, Only needed) {
   const SituationFacts& facts = context.facts;
   const SituationFacts::Site* const primary = facts.Find(facts.primary);
@@ -130,7 +132,7 @@ const SituationFacts::Site* SituationFacts::Find(const std::string& name) const 
   return found == sites.end() ? nullptr : &*found;
 }
 
-// An older node does not tell it.
+// An older node does not report `office.application`. Then the primary site is assumed.
 const std::string& SituationFacts::Application() const {
   return Find(office.application) != nullptr ? office.application : primary;
 }

@@ -12,6 +12,7 @@ namespace {
 
 constexpr size_t kHalvesMax = 2'000, kUnclearHalvesMax = 16, kNamesOfHalfMax = 32;
 constexpr size_t kChangedPackagesMax = 1'000, kDoubtedPackagesMax = 500;
+// An alarm sets the recovery point so far before the first lone half.
 constexpr int64_t kBeforeBidUs = 1'000'000;
 
 std::string_view PathOfFile(std::string_view file) {
@@ -118,7 +119,8 @@ void CrossCheck::AddWholeBid(const Event& event) {
   if (whole_bids_.size() > kBidsForDoubt) whole_bids_.erase(whole_bids_.begin());
 }
 
-// Nothing: the file is no lone half of a bid.
+// For a directory as the witness. Nothing: the file is no lone half of a bid. `state_.known` is the
+// census of the files and references that the log has held.
 std::optional<CrossCheck::Half::Kind> CrossCheck::KindOfFile(const std::string& file,
                                                              const std::string& package,
                                                              const Event& written) {
@@ -191,6 +193,8 @@ void CrossCheck::TakeReference(const std::string& row, const std::string& file) 
     open_.completes_bid = open_.completes_bid || !known->IsNamed(file);
   } else if (!known ||
              !(known->IsNamed(file) || known->NamesAFile(row) || known->NeverComes(file))) {
+    // Only a new row with a new file is a half. A row that had a file has only changed its path,
+    // and a file that was named before, or is of a kind that never comes, proves nothing.
     if (open_.names.size() < kNamesOfHalfMax) open_.names.insert({file, row});
   }
   if (known) known->AddReference(row, file);
@@ -272,6 +276,8 @@ void CrossCheck::TakeConfirmation(uint64_t index, int64_t time_us) {
 
 void CrossCheck::End(int64_t time_us) {
   SourceDoubt& doubt = state_.doubt;
+  // After an alarm, the limit on the recovery point stays until the other capture has passed
+  // `ended_us`, because a new database or folder needs its initial sync first.
   const bool limited = raised() || doubt.ended_us != 0;
   doubt = limited ? SourceDoubt{.limit_us = doubt.limit_us, .ended_us = time_us} : SourceDoubt{};
   state_.other_wrote_us = last_other_write_us_ = time_us;
@@ -336,9 +342,13 @@ void CrossCheck::ReportEvidence(int64_t other_until_us) {
   }
 }
 
+// No alarm is raised. kBidsForDoubt lone bids first stop the recovery point just before the last of
+// them (`limit_us`). They raise the alarm once the other capture has passed them by
+// kOtherHalfWithinUs.
 void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   DropAnsweredHalves();
   SourceDoubt& doubt = state_.doubt;
+  // The limit of an ended alarm is still waiting to be lifted (see End). No new alarm begins then.
   const bool lifts = doubt.ended_us != 0 && other_until_us <= doubt.ended_us;
   const SourceDoubt before = std::exchange(
       doubt,
@@ -359,6 +369,7 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   }
   const auto bids = HalvesOf({Half::Kind::kBid, Half::Kind::kUnexamined});
   if (lifts || bids.size() < kBidsForDoubt) return;
+  // At least as many new rows have found their files in the log, so the folder is still in use.
   if (bids.size() <= with_known_files_) {
     doubt.level = SourceDoubt::Level::kNone;
     doubt.since_us = 0;
@@ -384,6 +395,7 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
 
 const SourceDoubt& CrossCheck::Decide(int64_t other_until_us, int64_t now_us) {
   needs_census_ = before_confirmation_ = false;
+  // No `else`: an alarm that is raised here gets its evidence in the same call.
   if (!raised()) DecideWhileCalm(other_until_us);
   if (raised()) DecideWhileRaised(other_until_us, now_us);
   return state_.doubt;

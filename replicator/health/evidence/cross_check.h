@@ -110,6 +110,10 @@ class CrossCheck {
   const Start& state() const { return state_; }
 
  private:
+  // The files or the rows of one upload, which the witness has recorded and the other capture has
+  // not. kBid: it looks like earlier bids. kUnclear: it may be something else, and gives at most a
+  // note. kUnexamined: there is no census yet to tell. kConfirmed: it is from an alarm that a
+  // person's confirmation has ended.
   struct Half {
     enum class Kind : uint8_t { kBid, kUnclear, kUnexamined, kConfirmed };
     Kind kind = Kind::kUnexamined;

@@ -52,6 +52,8 @@ Msg DrillResultMsg(const Drill& drill) {
 }
 
 void DrillSelector::Take(const Drill& drill) {
+  // Only a whole drill repeats all checks, and a rehearsal repeats those of a rehearsal. A sample
+  // covers no failure, not even that of another sample, because it may take other files.
   const bool covers_failure =
       !failure_ || drill.kind == DrillKind::kWhole ||
       (drill.kind == DrillKind::kRehearsal && failure_->kind == DrillKind::kRehearsal);

@@ -61,6 +61,8 @@ std::string PatternOfFolder(std::string_view name) {
   return spreads ? "#" : PatternOfText(name);
 }
 
+// The parts are: the depth, the first folders, the extension, the name's first word, and the name.
+// Patterns of one depth have the same length.
 std::vector<std::string> PatternOfPath(std::string_view path) {
   constexpr size_t kExtensionMax = 6;
   std::vector<std::string> pattern = {std::to_string(std::ranges::count(path, '/'))};
@@ -109,7 +111,8 @@ bool FilePatterns::BidsVary(const Examples& examples, size_t part) {
   return unique >= kUniqueMany || (unique >= kUniqueLeast && unique * 4 >= all);
 }
 
-// Looks at the files of bids, and at those of the kind `other`.
+// Counts the known files that resemble `path`, among those of bids and those of the kind `other`.
+// Each part narrows them down, except a part that matches none and in which bids vary freely.
 FilePatterns::Counts FilePatterns::CountAlike(std::string_view path, Kind other) const {
   const Pattern pattern = PatternOfPath(path);
   Examples alike;

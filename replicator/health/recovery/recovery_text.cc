@@ -43,6 +43,7 @@ Msg MissingFilesMsg(const MissingFiles& files, size_t names_max) {
   return text + " (" + (all ? Msg("overwritten") : Msg("some were overwritten")) + ")";
 }
 
+// Whether the rows have a later recovery point than the files. Times are shown in whole seconds.
 bool RowsAreAhead(const RecoveryAccount& account) {
   return account.rows_until_us / 1'000'000 > account.safe_until_us / 1'000'000;
 }

@@ -67,8 +67,9 @@ LateFind LateFindIn(const HistoryJson& json) {
   return find;
 }
 
-// What the database and the folder that parted with this quarantine have shown of a package. They
-// also know the packages of rows and files that the quarantine has outside the packages.
+// What the old server's database and folder have shown of a package. Finds with an earlier
+// `parted_at` than the quarantine are older, and do not count. For kNoPackage all packages count,
+// because these finds know the packages of rows and files that the quarantine has outside them.
 LatePackage ShownBySources(const TakeoverHistory& history, const LateFind& quarantine,
                            const std::string& package) {
   LatePackage shown;

@@ -33,6 +33,7 @@ double RecentPace(const std::vector<double>& a_day) {
   return last[1];
 }
 
+// The mean of the days without the fastest tenth, which is rounded up.
 double UsualPace(std::vector<double> a_day) {
   std::ranges::sort(a_day);
   a_day.resize(a_day.size() - (a_day.size() + 9) / 10);
@@ -75,6 +76,8 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
               IsOutOfInodes(now->fill, before.full);
   const bool has_spare = now->free_bytes >= std::min(reserve / kSpareDivisor, kLastFreeBytes) &&
                          now->fill.free_inodes >= kInodesReserve / 2;
+  // The unused reserves of all logs, also of configured ones that do not exist yet. A log that has
+  // used up its own reserve must leave these free.
   uint64_t owed = 0;
   for (const auto& [log, space] : now->logs) owed += Owed(limits.Of(log), space.bytes);
   for (const LogShare& share : limits.shares) {

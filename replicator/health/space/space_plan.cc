@@ -27,7 +27,8 @@ struct StillToStore {
 StillToStore StillToStoreAt(const SiteSpace& site, const SpaceFacts& facts) {
   uint64_t most_chunks = 0;
   for (const SiteSpace& any : facts.sites) most_chunks = std::max(most_chunks, any.chunk_bytes);
-  // The chunks of a file are stored before the log lists it.
+  // The chunks of a file are stored before the log lists it, so `ahead` of the unlisted bytes are
+  // at the fullest site already. A site needs the rest, and what it lacks of that site's chunks.
   const uint64_t ahead =
       facts.initial_sync_of_files ? LessOrZero(most_chunks, facts.listed_bytes) : 0;
   return {LessOrZero(facts.table_bytes + facts.rows * kBesideRowBytes, site.record_bytes),
@@ -123,6 +124,7 @@ Status WarnOfPlannedDisk(const PlannedDisk& disk) {
             hint};
   }
   const uint64_t to_grow = LessOrZero(after, disk.staying());
+  // A heuristic: there is no warning if the copied data can still grow by half.
   if (disk.need.all() < kTriflingBytes || to_grow >= disk.need.all() / 2) return {};
   return {Code::kFull,
           Msg("little disk space is left at {}: {}, and then only {} are free for new data",

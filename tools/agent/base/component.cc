@@ -62,6 +62,7 @@ void AskForOwedAudit(const std::stop_token& stop, const common::AgentConfig& con
     // After an audit of this process, the capture's own period is right.
     if (before_us != 0 && *since > before_us) return since_us->store(0);
     const int64_t rest_s = every_s - (WallUs() - *since) / 1'000'000;
+    // It asks only once for each overdue audit, and then polls until the log has the result.
     if (rest_s <= 0 && std::exchange(asked_for_us, *since) != *since) ask();
     wait_s = rest_s > 0 ? std::min(rest_s, kPollEveryS) : 6 * kAgainS;
   } while (client::WaitUnlessStopped(

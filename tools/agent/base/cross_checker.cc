@@ -24,7 +24,8 @@ namespace {
 
 constexpr int64_t kIdleReadEveryMs = 30'000, kCensusRetryMs = 10'000;
 constexpr client::Millis kReadingMax{3'000};  // then the reporter goes on with its other work
-// Later orphans are not learned as they come, so the listing is repeated if it is needed again.
+// A census (the *listing*) does not learn later files without rows. So it is dropped at this age,
+// and read anew when the check needs it again.
 constexpr int64_t kFileCensusLastMs = 86'400'000;
 
 // Runs ReadFileCensus on a thread and a connection of its own, because it may take a minute.
@@ -78,6 +79,7 @@ class CrossChecker::Witness {
     if (!own) return {Code::kUnavailable, Msg("the log has no report of {} yet", {source_})};
     const CaptureReport report = DecodeCaptureReport(own->payload).value_or(CaptureReport{});
     wrote_ = report.wrote.time_us != 0 ? report.wrote : LastWrite{own->time_us};
+    // The record of the first half of a bid that was still unmatched; 0: there was none.
     const uint64_t from = report.doubt.from;
     return BeginAfter(log, from > 1 && from < own->index ? from - 1 : own->index, report.doubt, {});
   }
@@ -116,6 +118,7 @@ class CrossChecker::Witness {
   CheckedCapture Decide(const common::AgentConfig& config,
                         const std::vector<ComponentReport>& reports) {
     TakeLastDeletion();
+    // The earliest recovery point among the other captures, each by its newest report.
     int64_t other_until_us = others_.empty() ? 0 : INT64_MAX;
     for (const auto& [source, other] : others_) {
       const auto here = std::ranges::find(reports, source, &ComponentReport::source);
@@ -170,6 +173,7 @@ class CrossChecker::Witness {
       });
       if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);  // the next report tells again
     }
+    // This check is a throwaway: TakeFact needs one, but is called only to fill `others_`.
     check_.emplace(CrossCheck::Start{.witness = side()});
     others_.clear();
     for (const auto& [at, fact] : facts) TakeFact(fact.item, fact.payload, "", fact.time_us);
@@ -223,6 +227,7 @@ class CrossChecker::Witness {
     } else if (!item.starts_with(kRowPrefix)) {
       return false;
     } else if (!item.starts_with("row/kembar.")) {
+      // Kembar's own tables, such as the canary, are no writes of the application.
       if (first_of_transaction_ == 0) first_of_transaction_ = record.index();
       check_->TakeRow(record.package());
       if (record.kind() != v1::RECORD_KIND_PUT) check_->TakeDeletion(item);
