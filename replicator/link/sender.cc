@@ -161,8 +161,8 @@ Body Sender::AppendWhole(Load load, int64_t now_us, std::string* packet) {
   take([&] { return NextWhole(!prompt); }, 1);
   take(control, 1);
   if (count == 0) return Body::kNone;
-  // Compression does not pay on a fast link, or for few bytes on a short one. After an idle time no
-  // record waits for this packet, so the time for it does not matter.
+  // Compression does not pay on a fast link, or for few bytes with a short round trip. If the link
+  // was idle and the packet has no records (`idle`), the time for it does not matter.
   const bool in_vain = !idle && (window_.IsFast(now_us) ||
                                  (round_trip_is_short_ && in_flight_ + plain.size() <= kFewBytes));
   const bool worth_a_stream = streams_ || (idle && packets_ >= kLastingLinkPackets);

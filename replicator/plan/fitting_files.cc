@@ -46,7 +46,7 @@ Status OfferEarlierFit(LogHistory* log, const std::string& package, const Needed
   if (at == contents.end() || MismatchOf(*at, stated) == Flaw::kNone) return {};
   bool deleted_since = false;
   while (++at != contents.end()) {
-    // The loop goes back in time. A gap between two contents means that the path was deleted.
+    // The loop goes back in time. A gap between two contents counts as a deletion of the path.
     deleted_since = deleted_since || at->until + 1 != (at - 1)->index;
     // An empty version helps only a row that states this size.
     if (MismatchOf(at->document, stated, /*had_content=*/true) != Flaw::kNone) continue;

@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kHalvesMax = 2'000, kUnclearHalvesMax = 16, kNamesOfHalfMax = 32;
 constexpr size_t kChangedPackagesMax = 1'000, kDoubtedPackagesMax = 500;
-// An alarm sets the recovery point so far before the first lone half.
+// An alarm limits the recovery point to at least this long before the first lone bid.
 constexpr int64_t kBeforeBidUs = 1'000'000;
 
 std::string_view PathOfFile(std::string_view file) {
@@ -342,9 +342,8 @@ void CrossCheck::ReportEvidence(int64_t other_until_us) {
   }
 }
 
-// No alarm is raised. kBidsForDoubt lone bids first stop the recovery point just before the last of
-// them (`limit_us`). They raise the alarm once the other capture has passed them by
-// kOtherHalfWithinUs.
+// The first kBidsForDoubt lone bids stop the recovery point just before the last of them
+// (`limit_us`). They raise the alarm once the other capture has passed them by kOtherHalfWithinUs.
 void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   DropAnsweredHalves();
   SourceDoubt& doubt = state_.doubt;

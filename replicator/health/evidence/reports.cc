@@ -134,7 +134,6 @@ std::optional<CaptureReport> DecodeCaptureReport(std::string_view payload) try {
   return CaptureReport{};
 }
 
-// Only a directory's report carries others, under the key "with", and only those of databases.
 CarriedReports DecodeCarriedReports(std::string_view item, std::string_view payload) try {
   if (!item.starts_with(kProgressPrefix + std::string(kDocumentsSources)) ||
       payload.size() > kCarrierBytesMax || payload.find("\"with\"") == std::string_view::npos) {

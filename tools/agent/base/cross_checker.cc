@@ -24,8 +24,8 @@ namespace {
 
 constexpr int64_t kIdleReadEveryMs = 30'000, kCensusRetryMs = 10'000;
 constexpr client::Millis kReadingMax{3'000};  // then the reporter goes on with its other work
-// A census (the *listing*) does not learn later files without rows. So it is dropped at this age,
-// and read anew when the check needs it again.
+// A census (the *listing*) does not learn later files without rows. So it is dropped at this age
+// unless there is a doubt, and read anew when the check needs it again.
 constexpr int64_t kFileCensusLastMs = 86'400'000;
 
 // Runs ReadFileCensus on a thread and a connection of its own, because it may take a minute.

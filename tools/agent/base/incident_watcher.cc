@@ -46,7 +46,8 @@ class IncidentWatcher {
         cluster_(config.nodes),
         follower_(&cluster_, config.log) {}
 
-  // `look` returns the capture's report. It names the source only while this agent is its writer.
+  // `get_report` returns the capture's report. It names the source only while this agent is its
+  // writer.
   void Run(const std::stop_token& stop, const std::function<ComponentReport()>& get_report) {
     do {
       const Status ended = Follow(stop, get_report);
@@ -226,6 +227,9 @@ class IncidentWatcher {
     return detector_->findings();
   }
 
+  // Tells the capture of a directory which deletions people have allowed. An approval is an
+  // incident that a person has closed, or an open expiry. It counts only if it is newer than the
+  // last use of one, and not while another incident holds deletions back.
   void GrantPermission(const IncidentRegistry& registry, int64_t now_us) const {
     if (!mailbox_) return;
     DeletionMailbox::Permission permission{.expected = registry.Expects(source_, now_us),
@@ -300,6 +304,7 @@ class IncidentWatcher {
       LogError("source={} the value of a loss is not known: {}", source_, described.ToString());
       incident.packages = finding.loss.packages.size();
     }
+    // Only a new loss or an earlier expiry may be judged an expiry. An incident never becomes one.
     const bool was_harmless = is_new || incident.expiry;
     incident.expiry = incident.routine = false;
     if (was_harmless && described.ok()) {
@@ -352,6 +357,7 @@ class IncidentWatcher {
   WatchNote note_;
   bool noted_ = false;                                          // the log has note_
   std::deque<std::pair<int64_t, incidents::LogPoint>> passed_;  // each with the steady clock's time
+  // How many of the mailbox's changes were taken.
   uint64_t news_ = 0;
   std::map<std::string, Incident> written_;  // what this watcher appended last, by id
   int64_t written_ns_ = 0;

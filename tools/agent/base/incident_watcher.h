@@ -4,6 +4,9 @@
 // warm standbys stop at its last good recovery point.
 //
 // The watcher has threads and connections of its own, so it never delays a capture.
+//
+// A "finding" is a loss that the detector has seen, and that may not be in the log yet. An "expiry"
+// is a loss that is the application's own clean-up, and a "routine" one is accepted for good.
 #pragma once
 
 #include <memory>

@@ -277,6 +277,8 @@ class LogReporter {
     std::vector<Alarm> alarms = report.alarms;
     std::erase_if(alarms, [](const Alarm& alarm) { return !IsHarm(alarm.condition); });
     const std::optional<int64_t> before_ms = std::exchange(sure_ms_, report.sure_ms);
+    // `sure_ms` is the time of this agent's last conclusive probe. After a gap in these, the timer
+    // may have rewritten the alarms in the log, so they are loaded again.
     const bool returns = sure_ms_ && (!before_ms || *sure_ms_ - *before_ms > kAwayAfterMs);
     if (returns && before_ms) loaded_.erase(report.source);
     const bool ended = std::exchange(harms_, alarms.size()) > alarms.size();
@@ -293,7 +295,7 @@ class LogReporter {
   CrossChecker checker_;
   std::unique_ptr<LogClient> log_;                     // null: not connected
   std::map<std::string, ReportScheduler> schedulers_;  // by source, or by the item of a standby
-  std::set<std::string> loaded_;                       // the diaries that know what the log holds
+  std::set<std::string> loaded_;                       // the schedulers that know the log
   std::set<std::string> standbys_;                     // the items of standbys that the log holds
   uint64_t read_in_ = 0;              // LogClient::acknowledged_in, when the alarms were read
   size_t last_count_ = 0;             // how many reports the last poll had
@@ -397,6 +399,7 @@ bool ReportScheduler::IsBacklogDue(const UploadBacklog& backlog, int64_t waited_
   const auto state = [](const UploadBacklog& one) {
     return std::tuple(one.moving, one.cause, one.seconds != 0);
   };
+  // During the initial sync (no recovery point) any change is news; later only a new state is.
   const bool is_news = until_us_ == 0 ? backlog != written : state(backlog) != state(written);
   return waited_ms >= (is_news ? kRecoveryPointSoonMs : kBacklogEveryMs);
 }
@@ -486,7 +489,8 @@ std::vector<v1::Draft> ReportScheduler::PollBoth(Capture files, Capture rows, bo
   // New data is safe only when the recovery points of both captures cover it. Rows change so often
   // that the directory follows them only if that costs no record.
   rows.scheduler->worked_us_ = std::max(rows.scheduler->worked_us_, files.scheduler->worked_us_);
-  // A directory without events has departures at each scan, which are no reason to write sooner.
+  // Contents may have left the directory for a row up to `departed_us`, so rows must soon cover
+  // that time. But without events (`slack_s` is not 0) each scan sets it, which is no reason.
   if (files.report->slack_s == 0) {
     rows.scheduler->worked_us_ =
         std::max(rows.scheduler->worked_us_, files.scheduler->written_.departed_us);

@@ -12,6 +12,9 @@
 // While the log takes no records, the alarms about harm to the database's server go to the nodes
 // directly. That is when they matter most.
 //
+// A report inside the record of the other capture is "carried". A "doubt" (SourceDoubt) means that
+// bids have only their rows or only their files; its `limit_us` caps the recovery point.
+//
 // Thread-safety: none.
 #pragma once
 

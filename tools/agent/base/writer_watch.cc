@@ -84,8 +84,11 @@ Result<WriterWatch::Admission> WriterWatch::Admit(const Reading& reading,
   if (admission.taken || claim.id.empty()) claim.id = RandomUuid();
   if (admission.taken) claim.former = before.instance;
   if (admission.taken && !self_.confirmed && items_.move && items_.move->plain) {
+    // Notes that nobody has compared this target with the log, or accepted what it lacks.
     claim.plain_move_us = items_.move->time_us;
   }
+  // Astray: nothing shows that this is the recorded source, so it may be a bare mount point. That
+  // sticks while the claim is for the same directory or server.
   claim.astray =
       !admission.taken && (self_.trace == SourceTrace::kNone ||
                            (before.astray && before.instance.object == self_.instance.object));
@@ -249,6 +252,7 @@ Status WriterWatch::Poll(const std::function<void()>& wake) {
   // An agent that cannot reach its source is never admitted. Its errors must be reported all the
   // same, unless the source is that of another machine.
   if (!self_.held && !shared_.refusal && !shared_.may_report) {
+    // The claimant was on this machine, and is gone: the machine has booted, or its process ended.
     const bool near =
         claimant.machine == self_.instance.machine &&
         (claimant.system != self_.instance.system || common::HasEnded(claimant, self_.instance));

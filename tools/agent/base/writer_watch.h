@@ -46,7 +46,8 @@ class WriterWatch final : public client::WriterGate {
     bool polled = false;      // the watch has read the log at least once
     bool may_report = false;  // its reports about the source belong into the log
     std::optional<Alarm> refusal;
-    std::string refused_item;
+    std::string refused_item;  // the item under which the refusal is announced
+    // The last order to flush: its record, when it was read, and the work left (0: it is done).
     uint64_t flush_index = 0;
     int64_t flush_us = 0;
     uint64_t left = 0;

@@ -191,7 +191,7 @@ Status Auditor::ReadSlice(const files::Tree& tree, const IsHeldFn& is_held) {
     const Status compared = Compare(tree, chunk.status(), file->second, is_held(next_));
     reader_.reset();
     RETURN_IF_ERROR(compared);
-    next_ += '\0';
+    next_ += '\0';  // the least name after this one
     bytes += files::kOpenBytes;
   }
   due_ns_ = MonoNs() + files::PauseNs(bytes, options_.audit_limit);

@@ -2,6 +2,9 @@
 // audit.h — an audit compares every byte of a directory with the log. Its result is recorded as the
 // item audit/SOURCE (docs/internals/operating-rules.md).
 //
+// The log's version of a file has all changes with a ctime up to KnownVersion::until_ns. So another
+// content without a newer ctime points to damage.
+//
 // Thread-safety: none; an Auditor is used by the thread of its source.
 #pragma once
 

@@ -28,7 +28,7 @@ bool SettleTimer::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
 }
 
 // A file that was changed once while it waited behind a backlog is not restless. One that only
-// grows may be an upload on a slow link.
+// grows may be an upload on a slow link, so it gets far more time. The numbers are heuristics.
 bool SettleTimer::IsRestless(int64_t now_ns) const {
   return changes_ > 3 &&
          now_ns - first_ns_ >= std::max(30 * settle_ns_, (rewritten_ ? 90 : 1'800) * kSecondNs);
@@ -328,6 +328,7 @@ Candidates::Verdict Candidates::JudgeOne(const JudgeFn& judge, const std::string
   const SettleTimer before = entry->settling;
   const Verdict verdict = judge(path, &entry->settling);
   if (verdict == Verdict::kGone) {
+    // Wait one turn for the event of the removal, which tells where the content may have gone.
     if (entry->heard && !std::exchange(entry->missed, true)) return Verdict::kWait;
     NoteLoss(path, {}, /*removed=*/true);
     return verdict;

@@ -40,6 +40,7 @@ std::optional<Churn> JudgeChurn(std::vector<TimedDocument> versions, bool of_pac
     return a.document.sha256 == b.document.sha256;
   };
   versions.erase(std::unique(versions.begin(), versions.end(), is_same), versions.end());
+  // Only the versions since the last long pause count.
   for (size_t i = versions.size(); i-- > 1;) {
     if (versions[i].time_us - versions[i - 1].time_us <= kChurnPauseUs) continue;
     versions.erase(versions.begin(), versions.begin() + static_cast<ptrdiff_t>(i));
@@ -58,6 +59,7 @@ std::optional<Churn> JudgeChurn(std::vector<TimedDocument> versions, bool of_pac
       std::max<int64_t>(versions.back().time_us - versions.front().time_us, 1'000'000);
   const double a_day = static_cast<double>(added + changes * kChurnRecordBytes) * kDayUs /
                        static_cast<double>(span_us);
+  // A file that only grows wastes little, so it needs more versions. All limits are heuristics.
   if (a_day < kChurnBytesPerDay || (!wasteful && versions.size() < kChurnVersions)) return {};
   // A log file rests at night, and a dump may miss a weekend.
   const int64_t rest_us = std::max(kDayUs, 4 * span_us / static_cast<int64_t>(changes));

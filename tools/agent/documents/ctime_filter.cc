@@ -127,6 +127,8 @@ Status CtimeFilter::Save(const files::Tree& tree, int64_t seen_us) {
     save_at_ns_ = std::min(save_at_ns_, MonoNs() + files::kCoarseNs);
   if (newest_ns_ <= saved_ns_ || MonoNs() < save_at_ns_ || !parts_.unreadable.empty()) return {};
   save_at_ns_ = MonoNs() + files::kCoarseNs;
+  // The item is "CTIME SCOPE", and vouches for all files up to that ctime. So it must stay below
+  // each change that may be unnoticed, not read yet, or still waiting for its record.
   int64_t until_ns =
       std::min({newest_ns_, seen_us * 1'000 - files::kCoarseNs, parts_.rereader.OldestDoubt() - 1});
   for (const WaitingFile& waiting : parts_.candidates.Waiting()) {

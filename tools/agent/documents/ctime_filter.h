@@ -58,7 +58,7 @@ class CtimeFilter {
   const files::KnownFiles& known_ = parts_.recorder.known();
   bool loaded_ = false;
   std::string scope_;      // for which directory the item holds
-  int64_t saved_ns_ = 0;   // its ctime
+  int64_t saved_ns_ = 0;   // files with a ctime up to this one need no reading; 0: none
   int64_t newest_ns_ = 0;  // the newest ctime that has brought no new content
   int64_t save_at_ns_ = 0;
   files::Tree::Id recalled_root_;

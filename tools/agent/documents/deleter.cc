@@ -68,6 +68,7 @@ Result<std::vector<std::string>> Deleter::Continue(const files::Tree& tree, cons
   });
   if (paths.empty() || (!IsSettled() && !late) || !gate_.IsReady()) return Paths();
   if (gate_.LooksMoved(tree, parts_.candidates.Next(kOfferedFiles))) return Paths();
+  // Files that a takeover has not restored. Their loss is known, so they bypass Holds.
   Paths left_out;
   if (!turn.confirmed) {
     // The log keeps a file for as long as its only copy may still be on its way.
@@ -155,7 +156,8 @@ bool Deleter::Holds(const files::Tree& tree, const std::vector<std::string>& pat
   const bool lacks_few = other_root && !gate_.lacks_mount() && 2 * vanished_.size() < known_.size();
   std::string why = lacks_few ? gate_.WhyCovered(paths) : "";
   if (why.empty()) why = gate_.WhyOtherTree(tree, other_root);
-  // A missing canary alone may have been cleaned away.
+  // Hidden: the files probably still exist, behind a wrong or missing mount. A missing canary alone
+  // does not show that, because it may have been cleaned away.
   bool hidden =
       !why.empty() && (other_root || gate_.lacks_mount() || 2 * paths.size() > known_.size());
   if (why.empty()) {

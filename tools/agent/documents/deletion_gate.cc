@@ -94,6 +94,7 @@ std::string DeletionGate::WhyCovered(const std::vector<std::string>& paths) cons
 // The files that are lost since ResetCount, if these are deleted too.
 uint64_t DeletionGate::CountLost(const std::vector<std::string>& paths) const {
   const uint64_t lost = lost_lately_ + paths.size();
+  // Moved files are no loss. Below the least number that can trip the limit, they need no search.
   return lost >= options_.mass_delete.min ? lost - files::CountMoved(recorder_.known(), paths)
                                           : lost;
 }

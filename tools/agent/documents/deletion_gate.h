@@ -2,6 +2,10 @@
 // deletion_gate.h — decides whether the capture of a directory may record that files are gone, or
 // must hold that back: they are too many, or a mount has hidden them.
 //
+// The mailbox links it to the incident watcher, which tells what is allowed: `expected` is an
+// announced clean-up, and `approved` the number of held deletions whose incident a person has
+// closed, or that were judged an expiry.
+//
 // Thread-safety: none; it belongs to the capture's thread.
 #pragma once
 

@@ -2,6 +2,9 @@
 // place_recorder.h — records the owners, modes and empty directories (places.h) of a captured tree,
 // and the description of the source (tools/common/mapping/office.h).
 //
+// A "place" is the record of one path. Only the root, an empty directory, and a path whose owner
+// (or mode, for a directory) differs from its parent's have one. All others inherit.
+//
 // Thread-safety: none; used by the thread of its recorder.
 #pragma once
 

@@ -89,7 +89,8 @@ Status Recorder::Load(const DiffersFn& differs) {
   v1::AsOf as_of;
   if (const uint64_t index = std::max(last.index(), committed); index > 0) as_of.set_index(index);
 
-  // Only what differs from the known files is kept, so that an audit needs no second list.
+  // Only versions that differ from the known ones go here, so that an audit needs no second list.
+  // It has nothing to do with `others_`, the other directories.
   files::KnownFiles others;
   const int64_t now_us = WallUs();
   const auto take = [&](const files::PlacedDocument& placed) {

@@ -115,10 +115,13 @@ Result<ContentVerdict> Recorder::Judge(const std::string& path, const Digest& sh
   if (before != nullptr && before->second.sha256 != sha256) {
     good = LastTrusted(*before);
     ASSIGN_OR_RETURN(evidence.earlier, IsEarlierVersion(*before, sha256));
+    // An earlier process has found damage here, and left no hash. Nothing else explains this
+    // content, so it is taken for that damage.
     if (unhashed_.contains(path) && !evidence.written && !evidence.earlier)
       evidence.suspected = true;
   }
   const ContentVerdict verdict = JudgeContent(evidence);
+  // A suspect content is recorded once for each path.
   if (verdict == ContentVerdict::kSound || (suspect != nullptr && suspect->path == path))
     return verdict;
   batch->suspects.push_back({path, sha256, facts.mtime_ns, std::move(good)});

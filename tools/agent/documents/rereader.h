@@ -54,8 +54,8 @@ class Rereader {
   const uint64_t bytes_per_s_;
   int64_t due_ns_;
   std::map<std::string, int64_t> doubts_;  // each file that is not read yet, with its ctime
-  std::set<std::string> first_;
-  std::set<std::pair<int64_t, std::string>> later_;
+  std::set<std::string> first_;            // the files for which Consider has returned true
+  std::set<std::pair<int64_t, std::string>> later_;  // the others, by their ctimes
   uint64_t first_bytes_ = 0;  // what has come into first_ since nothing was left to read
   bool reads_first_ = false;  // path_ is from first_
   std::string path_;          // the file that reader_ reads

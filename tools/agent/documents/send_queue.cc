@@ -42,6 +42,8 @@ std::vector<SendQueue::Place> SendQueue::Add(std::vector<std::string> paths,
   return places;
 }
 
+// A file goes behind the uploads that are not larger, and behind at most as many bytes of other
+// files as it has itself. Beyond kUploadsAtOnceMax, the uploads ahead count as such other files.
 void SendQueue::Insert(std::span<const Place> files, std::list<File>* added) {
   auto place = order_.begin();
   size_t uploads_ahead = 0;

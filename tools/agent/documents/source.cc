@@ -131,6 +131,8 @@ class DocumentsSource::Capture {
     const std::string& holder =
         unread.empty() ? watermark_.WaitsFor(candidates_, MonoNs()) : unread;
     facts_.waits_for = IsPlainPath(holder) ? EncodePath(holder) : std::string();
+    // A takeover may wait for a flush. `left` is at least 1, because 0 would mean "done". Flushed
+    // returns the time that it waits for. If changes are known only up to an earlier one, scan now.
     const uint64_t left = 1 + candidates_.size() + vanished_.size() + rereader_.later();
     if (writer_.Flushed(places_.pending() ? 0 : facts_.captured_us, left) > seen_us)
       reconcile_at_ns_ = 0;
@@ -210,6 +212,8 @@ class DocumentsSource::Capture {
                     Msg("not written, because this is not the known directory"))
           .Because(Cause::kFolderGone);
     }
+    // A missing canary hints at a wrong directory, and a new one would hide that. The exception is
+    // the first canary after the source has moved here, because it need not have come along.
     if (!writer_.SpendNewCanary() && CompareCanary(tree, known_) == CanaryState::kGone &&
         !confirmed_) {
       return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
@@ -473,7 +477,7 @@ class DocumentsSource::Capture {
   Status DeleteVanished(const Tree& tree) {
     deleter_.CheckExcluded(tree, nullptr);
     const Deleter::Turn turn{
-        confirmed_, other_root_, rereader_.due_ns() != INT64_MAX,
+        confirmed_, other_root_, /*rereading=*/rereader_.due_ns() != INT64_MAX,
         watermark_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_)};
     ASSIGN_OR_RETURN(const std::vector<std::string> paths, deleter_.Continue(tree, turn));
     facts_.deleted += paths.size();
@@ -573,6 +577,8 @@ class DocumentsSource::Capture {
   int64_t scan_began_us_ = 0;
   int64_t scan_began_ns_ = 0;  // this time and the next ones are by the steady clock
   int64_t rested_at_ns_ = 0;   // another scan is no burden from then on
+  // When the next full scan is due. 0: at once, and events may be missing, so nothing may be
+  // concluded from their absence until that scan.
   int64_t reconcile_at_ns_ = 0;
   int64_t reset_count_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   int64_t canary_at_ns_ = 0;

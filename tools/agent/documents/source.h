@@ -9,6 +9,11 @@
 // vanish at once. Other deletions are held back and reported, until an operator confirms them
 // (kConfirmFile).
 //
+// The order in a turn matters. The events are read after its start time is taken, so that the
+// recovery point may reach that time. The directory is recognized and the writer is checked before
+// any file is recorded. Files precede deletions, so that a renamed file can get its new name before
+// the old one counts as lost. The recovery point moves last, after the disk is synced.
+//
 // Thread-safety: one thread calls Run. Any thread may call status, AskAudit and Wake.
 #pragma once
 

@@ -21,6 +21,8 @@ bool HasSizeAndTime(const files::KnownVersion& known, const files::FileFacts& fa
   return known.size == facts.size && files::HasTime(facts, known.mtime_ns);
 }
 
+// A write changes the mtime, and a failing disk does not. So only a new content under the old size
+// and mtime is taken for damage. An unchanged ctime is the strongest sign of it.
 ContentVerdict JudgeContent(const ContentEvidence& evidence) {
   const files::KnownVersion* const before = evidence.before;
   if (before == nullptr || before->sha256 == evidence.sha256 ||
@@ -28,7 +30,8 @@ ContentVerdict JudgeContent(const ContentEvidence& evidence) {
     return evidence.suspected ? ContentVerdict::kDoubtful : ContentVerdict::kSound;
   }
   if (evidence.suspected) {
-    // Under a new name, the log has nothing better to keep.
+    // It was reported before, so it stays out of the log. The exceptions: somebody has put a
+    // recorded version back, or the name is new, and so the log has nothing better to keep.
     const bool put_back =
         evidence.earlier && (evidence.written || files::WentBack(*before, evidence.facts));
     return evidence.renamed || put_back ? ContentVerdict::kDoubtful : ContentVerdict::kDamaged;

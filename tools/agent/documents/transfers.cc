@@ -45,6 +45,7 @@ class Transfers::Filler {
     for (const ReadyFile& file : ready) {
       if (owner_.finished_.contains(file.path)) continue;
       if (!slice_.unfinished.empty() || MonoNs() >= until_ns_) break;
+      // These limits do not apply to the first file, so that a slice makes progress.
       if (!slice_.finished.empty()) {
         if (slice_.finished.size() >= kSliceFilesMax || payload_ >= kSlicePayloadMax) break;
         // An urgent file must not wait for a larger one of its own slice.
@@ -211,6 +212,7 @@ bool Transfers::ForgetLeftovers(const Candidates& candidates, int64_t now_ns) {
     leftovers_.erase(one);
     has_forgotten_ = true;
   }
+  // What an earlier process has sent is given up only when no ordinary candidate could reuse it.
   const bool is_idle = candidates.size() <= candidates.restless().size() + candidates.deferred();
   if (is_idle && std::exchange(restarted_, false)) has_forgotten_ = true;
   return std::exchange(has_forgotten_, false);
@@ -281,6 +283,7 @@ Result<client::Millis> Transfers::SendSlice(const files::Tree& tree, Candidates*
   const auto first = std::ranges::find_if(
       ready, [this](const ReadyFile& file) { return !finished_.contains(file.path); });
   if (first == ready.end()) return waiting() ? kOldSliceWait : client::Millis(0);
+  // It may overtake the slices in flight if it heads the queue, and none has a part of it.
   const bool passes = first->urgent && first == ready.begin() &&
                       std::ranges::count(slices_, first->path, &Slice::unfinished) == 0;
   const int size_class = files::SizeClass(first->bytes);

@@ -133,6 +133,8 @@ Result<common::StartPlan> Session::Decide(common::StartFacts* facts, const Statu
     // since.
     ASSIGN_OR_RETURN(const auto restored, restore::ReadKeptRowsMark(database_.connection()));
     for (const auto& [table, incident] : FindKeepingIncidents(records.registry, source_)) {
+      // The restore has named this incident in the database. It has brought all its rows only if
+      // the newest state of the log had kept them all.
       if (restored.contains(incident.id) && !incident.end && !SpoilsNewest(incident))
         drafts.push_back(PutDraft(IncidentEndItem(incident), EncodeIncidentEnd(end)));
     }

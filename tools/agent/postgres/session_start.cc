@@ -163,6 +163,7 @@ Status Session::Run() {
   RETURN_IF_ERROR(NoteWrongSetup(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
   ASSIGN_OR_RETURN(const SourceCursor before, log_.ReadCursor());
+  // Only a log without a finished transaction at its end can be in its initial sync.
   if (before.marker.lsn == 0 || !before.marker.last) {
     RETURN_IF_ERROR(NoteWrongSetup(CheckSpaceForRows(context_->config)));
   }

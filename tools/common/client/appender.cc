@@ -137,6 +137,7 @@ Status Appender::OnEnd(const Deadline& give_up) {
   sent_ = sent_bytes_ = 0;
   if (!IsRetryable(status.code())) return status;
   if (pending_.empty()) return {};
+  // An end without a reason must not replace an earlier error that has one.
   if (!silent || last_trouble_.ok()) last_trouble_ = status;
   if (backoff_.Wait(give_up)) return {};
   return last_trouble_.code() == Code::kTimeout && silent

@@ -22,12 +22,14 @@ void ChunkClaims::BeginRun(const std::string& uploader) {
   request_.Clear();
   send_at_.reset();
   const Digest digest = Sha256({uploader});
+  // The id must not be 0, hence the lowest bit.
   request_.mutable_claim()->set_uploader(ReadBigEndian64(AsBytes(digest)) | 1);
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   request_.mutable_claim()->set_run(static_cast<uint64_t>(now / std::chrono::microseconds(1)));
 }
 
-// With more than one call can name, all chunks keep their week.
+// If `kept` does not fit into one call, nothing is given up. The sites still delete a chunk after
+// a week without a record.
 void ChunkClaims::GiveUpAllBut(const std::set<std::string>& kept) {
   if (kept.size() > size_t{kDigestsMax}) return;
   request_.mutable_claim()->set_round(current().round() + 1);
@@ -45,7 +47,7 @@ Status ChunkClaims::Send(PrimaryFollower* follower, const std::stop_token& stop)
   };
   const Status sent =
       follower->Call(abandon, Deadline::After(kAbandonTimeout), kAbandonTimeout, stop);
-  return sent.code() == Code::kUnimplemented ? Status() : sent;  // an older node waits its week
+  return sent.code() == Code::kUnimplemented ? Status() : sent;  // an older node lacks the call
 }
 
 std::optional<uint64_t> SpaceForContents(const Cluster& cluster, const std::string& log) {

@@ -138,8 +138,10 @@ NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, M
   // The probe runs beside the last call, so it adds nothing to the wait for a silent node.
   std::optional<SideProbe> probe;
   if (end.expired()) probe.emplace(view.address, kSilentNodeWait);
+  // The first call gets only a part of the time, so that a second can try a new connection.
   grpc::StatusCode code = CallStatus(channels, log, end.remaining() / 3, stop, &view);
-  // Only a connection with all CAs tells whether the certificates fit.
+  // A connection may have only the CAs of the expected institution. If it rejects the certificate,
+  // the call is repeated with all CAs, because only that tells whether the certificate fits.
   const auto lacked_cas = [&] {
     return view.error.cause() == Cause::kMisfit && channels->ExpectAnyInstitution(view.address);
   };

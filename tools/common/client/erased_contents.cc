@@ -87,6 +87,8 @@ Result<ErasedContents> AskNodesForErased(const Nodes& nodes, const std::string& 
     if (entry == nullptr || disputed.contains(one.id())) continue;
     const bool done = one.state() == v1::RELEASE_STATE_DONE;
     if (!done && (one.state() != v1::RELEASE_STATE_WAITING || !entry->Agreed())) continue;
+    // A "put" is the record of a document. Another site may have erased all that the order names.
+    // What this node says it has erased counts only as far as the order names it.
     for (const uint64_t put : entry->order.puts) erased.anywhere.emplace(put, one.id());
     for (const uint64_t put : one.released_puts()) {
       if (std::ranges::binary_search(entry->order.puts, put)) erased.here.emplace(put, one.id());

@@ -2,6 +2,10 @@
 // catalog_watch.h — decides whether the log has the database's schema, and whether rows may have
 // moved into a table that the log lacks (docs/internals/capture.md, "The watch of the catalog").
 //
+// A "stamp" is a fingerprint of the catalog. A change does "harm" if it replaces or deletes rows.
+// If a new table is not copied yet, the old values may then exist only there. So the log first gets
+// a "mark" that names such tables, and no recovery point is confirmed until the mark ends.
+//
 // CatalogWatch is pure. Thread-safety: none.
 #pragma once
 
@@ -79,7 +83,7 @@ class CatalogWatch {
   int64_t rest_until_ms_ = 0;
   int64_t confirmed_us_ = 0;
   CatalogProbe probe_;
-  bool blind_ = false, owes_check_ = false;
+  bool blind_ = false, owes_check_ = false;  // a probe has failed; one has found other files
   std::set<TableName> uncopied_, mark_;
   std::map<uint32_t, std::set<TableName>> hidden_;  // those of a CatalogProbe that have done harm
 };

@@ -47,6 +47,7 @@ Status ProgressJobs::PollServer() {
   // Under load, the server is always ahead. So measure when we pass an earlier position of it.
   const bool caught_up = in_sync || (target_us_ != 0 && safe >= target_wal_);
   if (caught_up) stats_.caught_up_us = in_sync ? now_us : target_us_;
+  // Progress clears the last error. A session that has only just begun may fail in the same way.
   const bool on_trial =
       !stats_.trouble.empty() && std::abs(now_us - context_->began_us) <= kSessionWorksAfterUs;
   if ((caught_up || safe > stats_.reached_lsn) && !on_trial) stats_.NoteProgress(now_us);
@@ -119,6 +120,7 @@ Status ProgressJobs::Canary() {
   if (stats_.canary_us == 0) stats_.canary_us = WallUs();
   const LogWriter::Progress log = stream_.progress();
   const uint64_t batches = log.batches + log.waiting;
+  // An echo rewrites the row unchanged. It tests the stream, and costs no record in the log.
   const bool echo = !stats_.slot.synchronous && log.waiting == 0 &&
                     canary_pace_.EchoIsEnough(MonoMs(), batches) && LogTakesRecords();
   Status status = database_.WriteCanary(echo);
@@ -142,6 +144,7 @@ Status ProgressJobs::Flush() {
   const bool done = !jobs_.OwesReading() && !schema_.OwesDumpSince(asked_us) &&
                     state_.pending.empty() && stats_.caught_up_us >= asked_us + kWrittenUs;
   if (done) RETURN_IF_ERROR(stream_.WaitIdle());
+  // Only 0 means "done", hence the 1. The rest just shows progress, so its units may be mixed.
   context_->writer->Flushed(asked_us, done ? 0 : 1 + stats_.lag_bytes + state_.pending.size());
   return {};
 }

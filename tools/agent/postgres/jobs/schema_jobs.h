@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // schema_jobs.h — keeps the log's tables, SQL and sequences as the catalog has them. The stream
 // does not show these changes. schema_shapes.cc records what a reader needs to fit rows to the SQL.
+//
+// A table's record without TableShape::storage is a "mark": the log may lack rows until the table
+// is copied again. With `storage`, it is "whole". In the inventory, a table without `storage` is
+// not published. AddMark writes another mark, the list of uncopied tables (catalog_watch.h).
 #pragma once
 
 #include <future>
@@ -84,8 +88,8 @@ class SchemaJobs : public SessionPart {
   SequenceRecords sequence_records_;
   std::set<TableName> mapped_tables_;  // those of the mapping that the log has ever had
   CatalogWatch watch_;
-  Clock::time_point probed_at_, failure_counts_at_;
-  Lsn harmed_at_ = 0;  // the commit that has last changed the mark
+  Clock::time_point probed_at_, failure_counts_at_;  // no failed dump counts before the second
+  Lsn harmed_at_ = 0;                                // the commit that has last changed the mark
   int64_t dump_began_us_ = 0;
   bool repeats_correction_ = false;  // see SourceDatabase::RepeatCorrection
 };

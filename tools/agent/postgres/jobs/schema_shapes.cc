@@ -49,6 +49,8 @@ Status SchemaJobs::LoadShapes(const history::CapturedDatabase& recorded) {
   for (const auto& [name, shape] : state_.tables) state_.NoteName(shape);
   for (const TableName& name : recorded.incomplete) {
     for (const capture::TableRecord& record : history.Current(name)) {
+      // Another table has had this name, or this one has moved on to a new name. So the rows under
+      // it cannot supply the unchanged values of an update (CapturedState::mixed).
       if (record.shape->identity.table != history.ShapeAt(name)->identity.table ||
           history.NewName(name))
         state_.mixed.insert(name);

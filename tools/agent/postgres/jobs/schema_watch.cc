@@ -76,8 +76,9 @@ bool SchemaJobs::HasConfirmedHiddenCommit() const {
   return watch_.AwaitsCommit() && stream_.confirmed() >= harmed_at_;
 }
 
-// Unless commits wait, the pause lets one probe serve many of them. The server may then also send a
-// commit just before it shows it.
+// With asynchronous commit, the pause lets one probe serve many commits. The server may then send a
+// commit just before the catalog shows it, so the probe is repeated. A synchronous commit stays
+// hidden until this agent confirms it, so waiting would not help.
 Status SchemaJobs::CheckIfFilesDiffer() {
   constexpr std::chrono::milliseconds kPause{50};
   constexpr int kCatalogProbesMax = 5;

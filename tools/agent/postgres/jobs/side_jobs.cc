@@ -18,6 +18,7 @@ constexpr std::array kReadings = {SideJob::kSequences, SideJob::kOffice, SideJob
 
 bool Allows(const SessionState& state, SideJob job) {
   using enum SideJob;
+  // These take locks, and a guard that cannot probe the server would not see who waits for them.
   if (state.watch_is_blind && (job == kSnapshot || job == kDump)) return false;
   if (job == kSnapshot) return true;
   if (state.stream_held || (job == kDump && state.dump_runs)) return false;
@@ -63,11 +64,13 @@ bool SideJobs::IsDue(SideJob job, const SessionState& state) const {
 void SideJobs::NoteEnded(SideJob job, const Status& result, int64_t began_ms, int64_t now_ms) {
   Schedule& one = Of(job);
   if (one.failure.ok()) one.failing_since_ms = now_ms;
+  // A token bucket: kUnspacedRuns runs may come at once, and then one for each `space_ms`.
   one.spaced_ms =
       std::max(one.spaced_ms, now_ms - (kUnspacedRuns - 1) * one.space_ms) + one.space_ms;
   one.failure = result;
   one.wanted = !result.ok();
   if (result.ok()) {
+    // An extra run, which was only wanted, leaves the period as it is.
     if (began_ms >= one.due_ms) {
       const int64_t period_ms =
           std::min(one.every_ms, std::max(one.early_ms, kEarlyRestFactor * (now_ms - began_ms)));

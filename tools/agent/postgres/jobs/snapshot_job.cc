@@ -101,6 +101,7 @@ Status SnapshotJob::Step() {
   Status status = snapshot_ ? AdvanceSnapshot() : BeginSnapshot(*purpose);
   if (status.ok()) return {};
   if (purpose == Purpose::kCompare) context_->audit_wanted = true;
+  // The guard has ended the read, because the application may wait for its lock. That is no error.
   const bool gave_way = snapshot_ && WasCancelled() && !batches_.in_transaction;
   Drop();
   if (!gave_way) return status;
@@ -285,6 +286,8 @@ void SnapshotJob::EndComparing() {
     differences = std::vector<TableDifference>();
   }
   compare_failures_ = 0;
+  // Keeps the tables that are settled. The second step reads the others again with the stream held,
+  // where it can repair them and tell damage from work.
   std::erase_if(*differences, [this](const TableDifference& table) {
     return !table.failure.ok() || (table.records > 0 && postgres_.audit_repair) ||
            table.extra > 0 || table.differing > 0 ||

@@ -29,6 +29,8 @@ Status UnseenDeletionsJob::Load(bool accepted) {
   // The node raises the alarm about a damaged record. It must not stop the capture.
   if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);
   for (; !logged.empty(); logged.pop_back()) Keep(logged.back());
+  // 0: this is the first stream of the process. A later session does not bring back the counted
+  // notes that an earlier one has dropped.
   if (context_->began_us == 0) {
     RETURN_IF_ERROR(DropForOlderSites());
   } else {
@@ -175,6 +177,7 @@ Status UnseenDeletionsJob::Count(WatchedNote* watched) {
   }
   const uint64_t gone = watched->found.rows;
   if (note.is_counted() && gone == note.deletions.rows) return {};
+  // A reload may still bring the rows back, so a loss is reported only when its count is stable.
   const bool is_loading = state_.pending.contains(note.suspect->heir) ||
                           MonoMs() - watched->found_ms < UnseenWaitMs(rows);
   if (gone > 0 && is_loading) return {};

@@ -91,6 +91,8 @@ Status VanishedRowsJob::RecordVanished(const DamageWatch::Found& tables) {
   for (const auto& [known, found] : tables) {
     Incident incident{.source = source_, .kind = IncidentKind::kRowsVanished, .time_us = WallUs()};
     std::vector<v1::Draft> closed;
+    // A person has closed it, and the log has now let its rows go. Writing it without them takes it
+    // out of `keeping_`. Any further loss is a new incident.
     if (known && known->end) {
       Incident ended = *known;
       ended.rows.clear();

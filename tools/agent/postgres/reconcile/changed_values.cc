@@ -147,6 +147,7 @@ Result<ChangedValues::Versions> ChangedValues::ReadVersions(const std::string& i
 // An update of another column carries a damaged value along, and so does a copy after a lost slot.
 // The two versions before the incident tell that value. False: a migration has hidden it.
 Result<bool> ChangedValues::UndoKnownDamage(const Versions& versions, capture::Row* row) const {
+  // KeepGoodRow in reconcile.cc writes the damaged row and the good one as adjacent records.
   const auto pair = std::ranges::adjacent_find(versions, [this](const auto& a, const auto& b) {
     return a.index < incident_->index && a.index == b.index + 1;
   });
@@ -173,6 +174,7 @@ Result<std::optional<ChangedValues::Good>> ChangedValues::Check(const sql::Found
                                                                 bool same) {
   const std::optional<Good> right;
   const bool named = incident_ != nullptr && incident_->rows.contains(IdOfChangedRow(found.item));
+  // Once a person has closed the incident, the value of the database counts.
   if (named ? incident_->end.has_value() : same) return right;
   if (table_.key.empty() || table_.name == common::kCanaryTable) return right;
   if (!proof_) RETURN_IF_ERROR(Prepare());
@@ -193,6 +195,7 @@ Result<std::optional<ChangedValues::Good>> ChangedValues::Check(const sql::Found
   if (good.row == row && (visible || same)) return right;
   found_.packages.insert(package);
   if (good.row == row) {
+    // It differs, and a migration hides the good value. So it is reported, but cannot be kept.
     ++found_.dropped;
     return right;
   }

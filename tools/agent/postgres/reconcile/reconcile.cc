@@ -34,7 +34,7 @@ class ListedTables {
       if (count == counts_.end() || job.touches->HasRow(row.item, job.lsn)) return {};
       ++count->second;
       auto content = LoggedRows::Content::Of(row.sha256, row.documents);
-      // A row whose documents differ is written again, and counts as no difference.
+      // Altering the documents' hash has the row written again, and counts as no difference.
       if (row.index <= job.restate_until && stating.contains(count->first)) ++content.documents;
       rows.Add(row.item, row.package, content);
       return {};
@@ -79,6 +79,8 @@ class TableReconciler {
     // A row also leaves its package if another package has got its key.
     if (difference_.failure.ok() && left_ + difference_.differing > 0)
       RETURN_IF_ERROR(NoteIfReplaced(table));
+    // The incident about rows that cannot stay precedes their deletion, because after an
+    // interruption nothing would show the loss. Kept rows are found again, so theirs may follow.
     if (kept_.summary.dropped > 0) RETURN_IF_ERROR(RecordIncident());
     if (difference_.failure.ok() && left_ > 0) RETURN_IF_ERROR(DeleteExtraRows());
     for (const auto& [item, row] : kept_.rows) {
@@ -437,6 +439,7 @@ Status AddOtherNames(const Reconciliation& job, std::set<TableName>* tables) {
     for (const TableName& heir : job.damage->heirs.HeirsOfName(name))
       pairs.emplace_back(name, heir);
   }
+  // Repeats until no name is added, because renames may form a chain.
   for (size_t known = 0; std::exchange(known, tables->size()) != tables->size();) {
     for (const auto& [old, heir] : pairs) {
       if (!tables->contains(old) && !tables->contains(heir)) continue;

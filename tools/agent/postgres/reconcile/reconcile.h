@@ -8,6 +8,9 @@
 // log's rows are listed once (logged_rows.h), and each table is read once. Only a table with rows
 // that must be deleted is listed again, for their names. Rows that have vanished are not deleted.
 //
+// A table's record without TableShape::storage "marks" it: the log may lack rows until it is
+// copied. A table's "heir" is the one that has its rows now, as after a rename.
+//
 // Thread-safety: none; all that a job points to belongs to the calling thread.
 #pragma once
 

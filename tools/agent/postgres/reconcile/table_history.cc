@@ -199,6 +199,8 @@ bool KeepsKeys(const CapturedTableHistory& table_history, const capture::TableSh
   if (!HasKeyColumnsOf(was, now) || table_history.AnyMark(has_third_key)) return false;
   const StorageParts had = StorageParts::Of(was), has = StorageParts::Of(now);
   if (had.oid != has.oid || had.membership != has.membership) return true;
+  // A key may have another text after a rewrite that has touched its columns, or after a rename in
+  // a type that it uses.
   return !(had.file != has.file && WasKeyAltered(was, now)) &&
          !(had.types != has.types && KeyShowsNames(now));
 }
@@ -215,6 +217,7 @@ MissedDeletionCause WhatHidesDeletions(const CapturedTableHistory& table_history
       was.options != is.options || table_history.AnyMark(&capture::TableShape::gap) ||
       table_history.left_over.contains(now.name))
     return kBrokenStream;
+  // A new file may come from TRUNCATE or from VACUUM FULL. A surviving old row rules out the first.
   return !copy.streams_truncate && was.file != is.file && !copy.has_old_row ? kTruncate : kNone;
 }
 

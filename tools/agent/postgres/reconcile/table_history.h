@@ -3,6 +3,9 @@
 // the stream would have shown their deletion (docs/internals/capture.md, "Rows that vanish").
 //
 // Pure.
+//
+// A "copy" is a record of the table from a time when the log had all its rows; `whole` is its
+// shape. The "marks" are the table's records since then, each with the shape of the rows after it.
 #pragma once
 
 #include <cstdint>

@@ -37,6 +37,8 @@ class VanishedSearch {
     // No row can stay, because the table may have it under another key.
     if (doubted_ && (incident_ == nullptr || IsOpen())) {
       ASSIGN_OR_RETURN(const uint64_t outdated, CountUnderFormerKeys());
+      // So only the net loss counts: each row that is new to the log, and each outdated version,
+      // may explain one absent row.
       const uint64_t fewer =
           std::min(of_packages_, absent_ - std::min(absent_, UnknownRows() + outdated));
       summary.dropped += fewer;
@@ -125,7 +127,8 @@ class VanishedSearch {
     return newest != newest_.end() && newest->second > index;
   }
 
-  // kTwin also: the row has a newer version than this one, or than the snapshot.
+  // kTaken: the database has the row. kAlone: it lacks it. kTwin: this version does not count,
+  // because it is a deletion, a duplicate, or outdated, or the row is newer than the snapshot.
   Result<LoggedRows::Left> Classify(const history::Version& row) const {
     using enum LoggedRows::Left;
     if (row.deleted || job_.touches->HasRow(row.item, job_.lsn)) return kTwin;
@@ -267,6 +270,7 @@ class VanishedSearch {
   std::unordered_map<NameId, uint64_t>
       newest_;  // the index of each key that changed since the copy
   CopyFacts facts_ = StreamOf(job_);
+  // Why the stream may have missed deletions. Run sets it if the table still exists.
   MissedDeletionCause blindness_ = MissedDeletionCause::kOtherTable;
   bool doubted_ = false;
   uint64_t present_ = 0, absent_ = 0;

@@ -3,6 +3,10 @@
 // database has lost them by damage (docs/internals/capture.md, "Rows that vanish"). It writes
 // nothing.
 //
+// A missing row has vanished if the stream would have shown its deletion, and has not. If the
+// server may have lost commits ("doubted"), each missing row that a package needs counts. A
+// vanished row is "kept" in the log's newest state, or "dropped": only reported, as it cannot stay.
+//
 // Thread-safety: none; as for reconcile.h.
 #pragma once
 

@@ -59,6 +59,9 @@ void AttachmentItems::Set(NameId row, const std::optional<NameId>& holder,
   drafts->push_back(PutDraft(AttachmentItem({*holder, row}), std::move(payload)));
 }
 
+// A row has up to two items, which the flag of IdOfRow tells apart. The first says which
+// attachments the row needs for a package, and that package is its "holder". The second describes
+// the attachment that the row itself is, and its holder is the attachment's number.
 std::vector<v1::Draft> AttachmentItems::Change(const std::string& row,
                                                const mapping::Placement& place, UndoLog* undo) {
   std::vector<v1::Draft> drafts;

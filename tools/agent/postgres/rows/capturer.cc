@@ -220,6 +220,7 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   // An unusable change must not stop the following ones. Its table is reconciled instead.
   ++counts_->incomplete;
   relation.shape.identity.missed = true;
+  // `gap`: a deletion may be lost, so the reconciliation must not take a missing row for damage.
   if (takes_row) relation.shape.gap = true;
   MarkPending(relation.shape);
   return {};
@@ -228,6 +229,7 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
 // A column may be dropped and added again, or converted, and look the same in the stream. True: the
 // table has other values. If that is not known yet, it marks the table.
 Result<bool> Capturer::CheckHiddenChange(const TableShape& known) {
+  // Without a width, only the stream has described the table, so there is nothing to compare.
   if (known.identity.width == 0) return false;
   ASSIGN_OR_RETURN(const bool may_differ, host_->MayDiffer(known.identity));
   if (!may_differ) return false;
@@ -256,6 +258,7 @@ void Capturer::Check(Relation* relation) {
   // A commit that waits for this agent is not visible yet. Ask this before the catalog is read.
   const Result<bool> held =
       relation->described ? host_->IsHeldBy(message.id, current_.xid) : Result<bool>(false);
+  // Unseen: the catalog may hide DDL of this transaction, so the table counts as changed.
   bool unseen = !held.ok() || *held;
   if (std::exchange(relation->described, false) && !changed && held.ok()) {
     const Result<bool> other = CheckHiddenChange(*known);
@@ -395,6 +398,7 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   } else {
     ASSIGN_OR_RETURN(item, KeyedItem(relation, row));
   }
+  // An echo: the canary was rewritten unchanged to test the stream, and needs no record.
   if (table == common::kCanaryTable && std::exchange(canary_, payload) == payload && was == item &&
       !relation.key.empty()) {
     ++counts_->echoes;

@@ -146,6 +146,8 @@ class RowLoader {
 Status LoadRows(const common::PostgresConfig& config, const std::stop_token& stop, LogClient* log,
                 CapturedState* state) {
   RowLoader loader(config, stop, log, state);
+  // The last session may have changed the memory for batches that never arrived. So go back to its
+  // last acknowledged point, and replay the log from there.
   const std::optional<UndoLog::Point> point = state->undo.Rewind();
   Status loaded = point ? loader.FollowFrom(*point) : Status();
   if (!point || loaded.code() == Code::kDiverged || loaded.code() == Code::kCorrupt)

@@ -112,7 +112,8 @@ void LogWriter::OnAck(const v1::AppendResponse& response) {
   ++progress_.batches;
   if (done.canary) progress_.canary_us = WallUs();
   lock.Unlock();
-  // A session that woke earlier would confirm only a part, and the other commits would wait longer.
+  // One message may bring several acknowledgements, and only its last one wakes the session.
+  // Otherwise it would confirm only a part, and the other commits would wait longer.
   acks_to_come_ = acks_to_come_ > 0 ? acks_to_come_ - 1 : response.more_size();
   if (sent_.empty()) acks_to_come_ = 0;
   if (acks_to_come_ == 0) wakeup_->Wake();

@@ -111,6 +111,8 @@ CheckResult CheckRolesWait(const std::vector<WritingRole>& roles, const std::str
   CheckResult check{.what = "synchronous_commit", .result = {}};
   for (const WritingRole& role : roles) {
     if (sql::Contains({"on", "true", "yes", "1", "remote_apply"}, role.commits)) continue;
+    // It is a fault only for an owner, which is taken for SPSE's role. remote_write does wait for
+    // the agent, but only until that has received the commit.
     (role.owns && role.commits != "remote_write" ? check.result : check.warning) = {
         Code::kPrecondition,
         Msg("the role {} has synchronous_commit = {}, so its commits do not wait for both sites",

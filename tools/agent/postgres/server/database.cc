@@ -34,6 +34,7 @@ std::string WhyRefused(const postgres::TableInfo& table, int version) {
     if (column.generated && key)
       return Msg("its key has the generated column {}", {column.name}).English();
   }
+  // pg_class.relreplident is 'd' for the primary key, 'i' for an index, 'f' for the whole row.
   const bool by_key = table.replica_identity == 'd' || table.replica_identity == 'i';
   if (by_key && !shape.key.empty()) return "";
   const auto generated = std::ranges::find(shape.columns, true, &capture::Column::generated);
@@ -73,6 +74,7 @@ postgres::IsCaptured CapturedBy(const common::PostgresConfig& config) {
 std::vector<postgres::TableInfo> TableInventory::Unpublished() const {
   std::vector<postgres::TableInfo> tables;
   for (const auto& [name, table] : captured) {
+    // ReadInventory clears `storage` unless the publication has all of the table.
     if (table.shape.storage.empty()) tables.push_back(table);
   }
   return tables;

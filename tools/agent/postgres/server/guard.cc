@@ -396,6 +396,7 @@ Status GuardOnce(const common::AgentConfig& config) {
   facts.stall_alarms = stall_detector.Alarms(MonoMs(), MonoMs());
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
   for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
+  // An agent that probes raises these itself. Incomplete facts must not replace the log's alarms.
   if (!sample->agent_probes) RaiseHarmAlarms(config, alarms, sample->agent_runs || !read.ok());
   for (const Status& status : {committed, removed, guard_connection.trouble()})
     RETURN_IF_ERROR(status);

@@ -6,6 +6,9 @@
 // It needs only the server, never the log. The running agent does this work on a thread of its own.
 // `kembar-agent --guard` does the same once, so that a timer can do it while the agent is dead.
 // harm.h and stall_detector.h have the decisions.
+//
+// The watch is "blind" when its probes have had no answer for some seconds. A "reader" is a session
+// of the agent that copies, audits or dumps, and so holds locks on tables.
 #pragma once
 
 #include <atomic>

@@ -110,6 +110,7 @@ Result<WaitSample> ReadWaits(postgres::Connection* connection,
   for (const ProbeRow& row : rows) {
     if (!ours.contains(row.holder)) continue;
     const postgres::Session& holder = ours.at(row.holder);
+    // Its own commit waits for a standby, and that wait is in the sample already.
     if (!holder.commit_wait.empty()) continue;
     const bool reads =
         IsOwn(holder, own) && (has_job(holder, "copy") || has_job(holder, "snapshot") ||

@@ -38,6 +38,8 @@ uint64_t FreeSpaceLimit(const WalDisk& disk, const common::PostgresConfig& confi
 
 uint64_t KeptWalLimit(const ServerFacts& facts, const common::PostgresConfig& config) {
   if (config.retained_wal_max_bytes > 0) return config.retained_wal_max_bytes;
+  // A fixed limit is the last resort, where neither the server nor a measured disk gives one. It
+  // lies above the critical alarm, so that people are warned first.
   if (facts.limits_wal || (facts.disk && facts.disk->certain)) return 0;
   return std::max(kKeptBlindlyBytes, 2 * config.retained_wal_critical_bytes);
 }

@@ -21,7 +21,8 @@ namespace {
 constexpr client::Millis kAgentGoesWithin{10'000};
 
 // Without the guard, a table that loses its key would refuse each update. An agent that comes back
-// corrects the options. The note is stored first, because this change takes a proof away.
+// corrects the options. The note lists the replica identities that Kembar has set. It is stored
+// first, because ReadPublicationNote infers some from the catalog, which this change prevents.
 Status DisarmPublication(postgres::Connection* connection, const std::string& publication) {
   ASSIGN_OR_RETURN(
       const postgres::Value there,
@@ -40,6 +41,8 @@ Status DetachFromServer(postgres::Connection* connection, const common::Postgres
   ASSIGN_OR_RETURN(const postgres::Value here, connection->QueryValue("SELECT current_database()"));
   bool shared = false;  // another agent may read the publication
   for (const KembarSlot& slot : facts.slots) {
+    // An idle slot of another capture in this database goes too, unless a synchronous standby is
+    // named: that may be its agent.
     const bool near = renamed ? slot.name == source.slot : slot.database == here;
     if (!slot.own && slot.active) {
       shared = shared || near;

@@ -48,6 +48,7 @@ void StallDetector::Take(WaitSample sample, int64_t now_ms) {
   // The stream stands in for the commits that cannot be seen.
   if (!sample.sees_all && sample.confirmed < sample.written &&
       NamesOnly(standby_names_, agent_name_))
+    // The id changes with each confirmation, so only a slot that stands still becomes a stall.
     sample.waits.push_back({.id = "stream/" + std::to_string(sample.confirmed)});
   Follow(sample, now_ms);
 }
@@ -69,6 +70,7 @@ void StallDetector::Follow(const WaitSample& sample, int64_t now_ms) {
       AddOnce(AlarmOf(one, sample), &alarms);
     }
   }
+  // A wait of unknown age may be a stall already, so the earlier alarms stay.
   if (!sure && alarms.empty()) return;
   alarms_ = std::move(alarms);
   sure_ms_ = now_ms;

@@ -42,6 +42,7 @@ Status ChangeStream::Start(const SourceCursor& cursor) {
     ++batches.open.marker.part;
     RETURN_IF_ERROR(batches.End(true));
   } else if (complete_ && cursor.marker.last) {
+    // The memory of rows equals the log here, so the next session can rewind to this point.
     context_->state.undo.Mark(0, cursor.marker);
     context_->state.undo.Settle(0, log.as_of());
   }
@@ -129,7 +130,8 @@ Status ChangeStream::NoteStreamFailure(Status status) {
   // The server calls WAL that it cannot decode an internal error. Such an error may also pass.
   const bool repeats =
       std::exchange(context_->stream_failure, status.message()) == status.message();
-  // That slot stays until the log has noted the doubt about this server.
+  // 58P01: a WAL file is missing. The next session replaces the slot, after it has noted in the log
+  // that this server may have lost commits.
   if (sqlstate == "58P01" || (repeats && sqlstate.starts_with("XX"))) context_->wal_gone = true;
   if (sqlstate != "42704") return status;
   // The publication did not exist at the position that the server decodes.
@@ -210,6 +212,7 @@ Status ChangeStream::WaitIdle() {
 }
 
 Status ChangeStream::Emit(Batch batch) {
+  // A marker without an xid belongs to a reconciliation.
   const bool copies = on_copy && batch.marker.xid == 0 && !batch.marker.last;
   const auto has_capacity = [&] {
     const LogWriter::Progress sent = progress();
