@@ -127,6 +127,7 @@ Status OlderListing::CorrectRecords(v1::ListItemsResponse* answer) {
     }
     ASSIGN_OR_RETURN(const auto counted,
                      NewestCounted(node_, request_.log(), record.index, deadline_));
+    // As in Correct: a listing of several versions brings the older one anyway.
     if (counted && request_.versions_max() <= 1) answer->add_records(counted->frame());
   }
   return {};

@@ -9,7 +9,8 @@
 namespace kembar::client {
 namespace {
 
-// Unlike the steady clock, this one goes on while a laptop sleeps at the question.
+// Unlike the steady clock, this one goes on while the machine is suspended. So SilenceProof sees
+// that time as a pause in the attempts.
 int64_t MsSinceBoot() {
   timespec now{};
   ::clock_gettime(CLOCK_BOOTTIME, &now);

@@ -22,7 +22,10 @@ namespace {
 // For more holders than this, one listing of all attachments is faster than a call for each.
 constexpr size_t kHoldersAskedMax = 500;
 
-// Walks from packages to their files, with few calls for each round.
+// Walks breadth-first from packages to their files, with few calls for each round. A "number" is a
+// value by which a row refers to another row. An "attachment" is an item beside a row, with the
+// numbers that the row holds and the file that it names. It is listed under its "holder": the hash
+// of the row's package, or of the row's own number.
 class NeedsFinder {
  public:
   NeedsFinder(LogHistory* log, uint64_t as_of, const std::vector<std::string>& packages, bool older)
@@ -254,7 +257,7 @@ class NeedsFinder {
 
   LogHistory* const log_;
   const uint64_t as_of_;
-  const bool older_;
+  const bool older_;  // older versions of rows count too
   const bool all_rows_;
   const std::vector<std::string> only_;
   Needs needs_;
@@ -272,11 +275,15 @@ const std::vector<std::string>& Needs::PackagesOf(std::string_view item) const {
 }
 
 Result<Needs> FindNeeds(LogHistory* log, uint64_t as_of, const std::vector<std::string>& packages) {
-  return NeedsFinder(log, as_of, packages, false).Run().Prepend(Msg("read what rows refer to"));
+  return NeedsFinder(log, as_of, packages, /*older=*/false)
+      .Run()
+      .Prepend(Msg("read what rows refer to"));
 }
 
 Result<Needs> FindNeedsOfAllVersions(LogHistory* log, uint64_t as_of) {
-  return NeedsFinder(log, as_of, AllRows(), true).Run().Prepend(Msg("read what rows refer to"));
+  return NeedsFinder(log, as_of, AllRows(), /*older=*/true)
+      .Run()
+      .Prepend(Msg("read what rows refer to"));
 }
 
 NeededDocument NeededFrom(const v1::NeededDocument& in) {
@@ -308,7 +315,8 @@ PackageState StateOfPackage(const v1::Package& package) {
   const v1::PackageState state = package.state();
   if (state == v1::PACKAGE_STATE_UNSPECIFIED || !v1::PackageState_IsValid(state))
     return PackageState::kAtRisk;
-  // An older node calls a package complete of which nothing is left.
+  // An older node calls a package complete of which nothing is left. A last index shows that it
+  // once had records.
   const bool emptied = package.items() + package.documents() == 0 && package.last_index() != 0;
   if (state == v1::PACKAGE_STATE_COMPLETE && emptied) return PackageState::kDeleted;
   return FromProtoEnum<PackageState>(state);

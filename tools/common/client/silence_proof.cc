@@ -12,11 +12,13 @@ SilenceProof::SilenceProof(int64_t patience_ms, int64_t now_ms)
       since_ms_(now_ms),
       begun_ms_(now_ms) {}
 
+// The last attempt begins so late that its time to connect does not end before the patience does.
 int64_t SilenceProof::LastAttemptDueMs() const {
   return std::max(demanded_ms_, since_ms_ + patience_ms_ - kLastAttemptMs);
 }
 
 int64_t SilenceProof::NextAttemptMs() const {
+  // The very first attempt, and the first after a demand, are due at once: this time has passed.
   if (attempts_ == 0 || first_demanded_ == attempts_) return begun_ms_;
   const int64_t regular_ms = begun_ms_ + interval_ms_;
   return first_demanded_ && !last_attempt_ms_ ? std::min(regular_ms, LastAttemptDueMs())
@@ -47,6 +49,8 @@ void SilenceProof::Notice(uint64_t attempt, SignOfLife sign, int64_t now_ms) {
 void SilenceProof::End(uint64_t attempt, bool answered, int64_t now_ms) {
   const Attempt ended = pending_.at(attempt);
   pending_.erase(attempt);
+  // It had a connection, and ended before its own timeout. So the far end has closed it, and the
+  // patience begins again.
   if (ended.connected && now_ms - ended.begun_ms < patience_ms_ - kLastAttemptMs) {
     since_ms_ = now_ms;
     last_attempt_ms_.reset();

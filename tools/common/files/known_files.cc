@@ -46,8 +46,9 @@ int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s) {
   return bytes_per_s > 0 ? static_cast<int64_t>(bytes * uint64_t{kSecondNs} / bytes_per_s) : 0;
 }
 
-// The time includes the wait behind the slice before it. A slice that was not full and did not take
-// long says nothing about the link.
+// Aims at slices that take kAimMs, and grows at most fourfold in one step; the numbers are
+// heuristics. The time includes the wait behind the slice before it. A slice that was less than
+// half full and did not take long says nothing about the link.
 uint64_t NextSliceBytes(uint64_t capacity, uint64_t sent, int64_t took_ns) {
   constexpr uint64_t kLeast = uint64_t{128} << 10, kMost = uint64_t{256} << 20;
   constexpr uint64_t kAimMs = 4'000;
@@ -100,7 +101,8 @@ uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& van
 const Document* StillHeld(const std::vector<Document>& versions, std::set<std::string> others) {
   for (const Document& version : versions) {
     if (version.path.empty()) break;
-    // Only a directory's own record says that it has the file.
+    // Only a directory's own record says that it has the file. A record with `left_by` was written
+    // by that source instead of a deletion, so its older records count no more.
     if (version.left_by.empty() && others.contains(version.source)) return &version;
     others.erase(version.left_by);
   }

@@ -149,9 +149,12 @@ Status Uploader::Add(const Digest& digest, std::string bytes) {
   ++totals_.chunks;
   const auto [name, is_new] = given_.emplace(AsBytes(digest));
   if (!is_new) return {};
+  // One Put carries at most kPutBytesMax, so the window leaves before this chunk would overfill it.
   if (window_bytes_ + bytes.size() > kPutBytesMax) RETURN_IF_ERROR(SendAhead());
   window_bytes_ += bytes.size();
   window_.emplace_back(*name, std::move(bytes));
+  // A window that fills by its number of chunks is sent in this thread. It may pass those in the
+  // background: chunks are named by their digests, so their order does not matter.
   return window_.size() < kWindowChunks ? Status() : Send(TakeWindow());
 }
 
@@ -185,6 +188,7 @@ Uploader::Window Uploader::TakeWindow() {
 }
 
 Status Uploader::SendAhead() {
+  // Only Put keeps the rate limit, and an Attempt does not.
   if (options_.bytes_per_s > 0) return Send(TakeWindow());
   RETURN_IF_ERROR(Await(under_way_max_ - 1));
   auto node = follower_->Get(client::Deadline::After(std::min(kAttempt, options_.timeout)));

@@ -33,7 +33,8 @@ namespace kembar::files {
 struct UploadOptions {
   client::Millis timeout = client::Millis(30'000);  // the limit for one call, with its retries
   uint64_t bytes_per_s = 0;                         // 0: no limit
-  const client::ChunkClaims* claims = nullptr;      // null: no chunk can be given up
+  // A claim names the uploader in its requests, so that it can later release its unused chunks.
+  const client::ChunkClaims* claims = nullptr;  // null: no chunk can be given up
 };
 
 struct UploadTotals {

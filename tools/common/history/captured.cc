@@ -152,6 +152,7 @@ Result<CapturedDatabase> ReadCaptured(LogReader* log, const TransactionBoundary&
     const TableName name = ParseItem(table.item).table;
     ASSIGN_OR_RETURN(captured.tables[name],
                      capture::DecodeTable(table.payload).Prepend(table.Which()));
+    // A record without `storage` says that the table still awaits its copy.
     if (captured.tables[name].storage.empty()) captured.incomplete.insert(name);
   }
   ASSIGN_OR_RETURN(const auto sequences, ReadItems(log, kSequencePrefix, as_of));

@@ -153,6 +153,8 @@ Result<FileCovers> FindCover(LogReader* log, const v1::AsOf& as_of,
     }
     return {};
   };
+  // The order matters: the first pass builds the index of names, the second removes those that
+  // other files have too, and only then are the rows searched.
   RETURN_IF_ERROR(log->List({.item_prefix = kDocumentPrefix, .as_of = as_of}, take_asked));
   RETURN_IF_ERROR(log->List({.item_prefix = kDocumentPrefix, .as_of = as_of}, take_other));
   RETURN_IF_ERROR(

@@ -42,8 +42,9 @@ Result<bool> HasNewMappingIn(LogReader* log, const TableSpan& span) {
   return std::ranges::any_of(mappings, [&](const Version& one) { return one.index > span.from; });
 }
 
-// While the table awaited its copy, the stream or an interrupted copy may have brought rows in
-// their new form.
+// Rows after the returned record count as written ones. While the table awaited its copy (it had an
+// "open mark"), the stream or an interrupted copy may have brought rows in their new form. Under a
+// new name, all rows count.
 Result<uint64_t> RecordBeforeNewRows(LogReader* log, const capture::SchemaHistory& history,
                                      const TableSpan& span) {
   if (span.heir != span.table) return uint64_t{0};
@@ -129,6 +130,7 @@ void GoneRows::PairColumns(const capture::TableShape& before, const capture::Tab
   is_migrated_ = !fit.ChangesNothing();
   keeps_file_ = &after != &before && !after.storage.empty() && capture::IsOneTable(before, after) &&
                 before.identity.file == after.identity.file;
+  // A dummy row is converted only to learn which columns get values that cannot be predicted.
   capture::Row any;
   for (const capture::Column& column : after.columns) {
     const std::optional<std::string> source = fit.SourceOf(column.name);

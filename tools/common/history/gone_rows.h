@@ -89,6 +89,7 @@ class GoneRows {
   void TakeWritten(const Version& row);
   bool TakeEqual(const Hashes& hashes);
   bool TakeByKey(const Hashes& hashes, const Version& row);
+  // A stand-in is a new row that makes up for a gone one by rule 3 or 4.
   bool AllowsStandIns() const { return survivors_ == 0 || !is_key_steady_; }
   // The fate of each of rows_, with the stand-ins.
   std::vector<Fate> Fates() const;
@@ -97,13 +98,15 @@ class GoneRows {
   std::string heir_prefix_ = RowPrefix(span_.heir);
   std::string searched_ = span_.package;  // where written rows are looked for; empty: everywhere
   std::vector<ColumnPair> columns_;
+  // Steady: a key's values can be compared across both shapes. Migrated: the columns differ.
   bool is_key_steady_ = false, is_migrated_ = false;
   bool keeps_file_ = false;  // a copy has found the table neither rewritten nor truncated
+  // `awaits_refill_`: the span has left no row, so rows after it may be stand-ins too.
   bool is_filled_ = false, is_continued_ = false, awaits_refill_ = false;
   std::vector<OldRow> rows_;                            // sorted by their values
   std::vector<std::pair<uint64_t, size_t>> by_key_;     // indexes into rows_, sorted
   std::vector<std::pair<uint32_t, uint64_t>> unknown_;  // package and `rest` of each new row
-  uint64_t survivors_ = 0;
+  uint64_t survivors_ = 0;  // old rows that are untouched, or back by rule 1 or 2
   std::vector<std::string> packages_;
   std::map<std::string, uint32_t> package_numbers_;
 };

@@ -44,6 +44,7 @@ class ColumnOfAges {
       return;
     }
     if (digits_ == 0) digits_ = time.size();
+    // Numbers are compared as texts, which is right only if they have the same length.
     usable_ = !numbers_ || time.size() == digits_;
     if (deleted) {
       ++deleted_;
@@ -57,6 +58,9 @@ class ColumnOfAges {
     }
   }
 
+  // Whether the deleted rows are older than all kept ones. A few "strays" may be newer, but not as
+  // new as the newest kept row. newest_deleted_ holds one more than may stray, which is enough
+  // here.
   bool ShowsExpiry(int64_t now_us, size_t kept_min) const {
     if (!usable_ || deleted_ == 0 || kept_ < kept_min || *newest_deleted_.rbegin() >= newest_kept_)
       return false;
@@ -214,6 +218,7 @@ struct TableExpiry {
 Result<LossVerdict> JudgeLostRows(history::LogReader* log, const ExpiryQuestion& question,
                                   const std::string& source) {
   const Loss& loss = question.loss;
+  // A purge leaves rows in its tables, and deletes next to nothing `beside` them.
   if (loss.tables.empty() || loss.emptied || loss.beside >= question.rules.min ||
       loss.beside > StrayDeletionsAmong(loss.claimed)) {
     return LossVerdict::kIncident;
@@ -229,6 +234,7 @@ Result<LossVerdict> JudgeLostRows(history::LogReader* log, const ExpiryQuestion&
     if (verdict == LossVerdict::kIncident) return verdict;
     worst = std::min(worst, verdict);
   }
+  // That the rows are outside the packages means nothing if the mapping finds no package at all.
   ASSIGN_OR_RETURN(const bool mapping_fits, HasAnyPackage(log, expiry.as_of, kRowPrefix));
   return mapping_fits ? worst : LossVerdict::kIncident;
 }

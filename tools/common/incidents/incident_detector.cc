@@ -158,8 +158,9 @@ void IncidentDetector::TakeOwnItem(const v1::Record& record) {
   }
 }
 
-// A plain move permits a writer, and no loss. But an incident that was open at the move has shown a
-// loss already, and has an earlier last good recovery point.
+// A plain move is an order that gives the source to a new agent, while nobody has compared its data
+// with the log or accepted a loss. So the ledger compares them. But an incident that was open at
+// the move has shown a loss already, and has an earlier last good recovery point.
 void IncidentDetector::TakeClaim(const v1::Record& record) {
   const WriterClaim claim = DecodeWriterClaim(record.payload());
   claims_ = true;
@@ -277,10 +278,12 @@ void IncidentDetector::TakeOfDatabase(const v1::Record& record) {
   const Result<capture::Marker> marker = capture::DecodeMarker(record.payload());
   const bool timed = marker.ok() && marker->committed_us != 0;
   bool accepted = std::exchange(accepts_step_, false);
-  // Only a copy shows what a new place lacks. If its stream continues the log, it lacks nothing.
+  // Only a copy (xid 0) shows what a new database lacks. If its stream continues the log, it lacks
+  // nothing.
   if (ledger_.compared()) accepted = marker.ok() && marker->xid != 0;
   EndStep(timed ? std::min(marker->committed_us, RecordTime(record)) : RecordTime(record),
           RecordTime(record), accepted);
+  // The comparison ends with the new writer's first marker that is not a repetition.
   if (std::exchange(marker_, record.payload()) != record.payload() && !claims_ &&
       ledger_.compared()) {
     ledger_.CompareWith(std::nullopt);
@@ -366,6 +369,9 @@ void IncidentDetector::CheckIfDue(int64_t now_us) {
   if (urgent || (paused && (changed_ || much_since_us_))) Check(now_us);
 }
 
+// A mass loss opens an incident only after a grace period, in which a job may refill its tables,
+// and after a search for rows that have gone to other tables. Conclude passes INT64_MAX to skip the
+// wait.
 void IncidentDetector::Check(int64_t now_us) {
   const bool concludes = now_us == INT64_MAX;
   if (!concludes) checked_us_ = now_us;
@@ -383,6 +389,7 @@ void IncidentDetector::Check(int64_t now_us) {
   const bool may_refill = !files_ && !(loss && loss->by_move);
   if (now_us < *much_since_us_ + (!may_refill ? kFilesSettleUs : unread ? kUnreadUs : kRefillUs))
     return;
+  // Records that are read again open no incident, because the log already has those of that time.
   const bool quiet = point_.index < quiet_until_;
   if (!files_ && unsought_ >= (quiet ? std::max<uint64_t>(rules_.min, 1) : 1)) {
     if (CheckForMoves()) return Check(now_us);
@@ -430,6 +437,7 @@ void IncidentDetector::Update() {
   }
   Drop([this](const DetectedIncident& one) {
     const Incident& incident = one.incident;
+    // An incident that the log does not have yet needs no record to end it.
     if (incident.index == 0) return one.loss.back;
     return incident.expiry && incident.held == 0 && !Outgrows(one.loss, incident) &&
            log_time_us_ - incident.time_us > kExpiryWatchedUs;

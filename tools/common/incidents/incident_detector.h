@@ -126,6 +126,7 @@ class IncidentDetector {
   const decltype(Start::find_destinations) find_destinations_;
   uint64_t unsought_ = 0;  // the losses since the last check for moves
 
+  // Here a claim is the record by which an agent becomes the source's writer, and not the ledger's.
   std::string claim_id_;  // of the writer
   int64_t moved_us_ = 0;  // when it took the source
   // The latest modification of a file, apart from those that are being compared.
@@ -134,14 +135,19 @@ class IncidentDetector {
   bool claims_ = false;  // this batch has a claim, so its marker only repeats the last one
 
   std::vector<TakeoverRewind> orders_;  // those that are still to come
+  // The rewind: how a takeover that restored an earlier state has made the folder differ from the
+  // log.
   TakeoverRewind back_;   // it keeps the files that the new agent has not recorded yet
   uint64_t back_at_ = 0;  // since this record, the log has nothing that was left out
 
   std::optional<uint64_t> held_;    // how many deletions are held back; nothing: not known yet
   std::optional<LogPoint> hidden_;  // files are hidden since this point
   bool changed_ = false;            // since the last check
+  // The items lost since the last check.
   uint64_t unjudged_ = 0;
+  // When the last loss and the last check were, by the clock of the source.
   int64_t lost_us_ = 0, checked_us_ = 0;
+  // Set while a mass loss waits out its grace period (see Check): when that began.
   std::optional<int64_t> much_since_us_;
 };
 

@@ -235,6 +235,7 @@ Result<std::unique_ptr<IncidentDetector>> IncidentReader::Prepare(
   ASSIGN_OR_RETURN(start.registry, client::ReadIncidentRegistry(node.get(), log, as_of));
   ASSIGN_OR_RETURN(const LogPoint boundary,
                    LastVersion(*this, TransactionItem(source, true), as_of));
+  // An acceptance excuses the next transaction. It is used up if a boundary has followed it.
   start.copied = boundary.index > start.registry.AcceptanceOf(source).index;
   start.find_destinations = [this, source, stop](const LostRows& lost,
                                                  uint64_t until) -> Result<RowDestinations> {

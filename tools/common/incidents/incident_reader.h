@@ -33,7 +33,7 @@ struct IncidentReader {
                                                     const LogPoint& newest,
                                                     const std::stop_token& stop) const;
   // Returns the incidents that the records up to `newest` show, and that the agent has not written.
-  // It needs some seconds for that, and its site may be lost before. The log is only detectord if
+  // It needs some seconds for that, and its site may be lost before. The log is only examined if
   // its last records may have lost much.
   Result<std::vector<Incident>> FindUnwritten(const IncidentRegistry& registry,
                                               uint64_t newest) const;

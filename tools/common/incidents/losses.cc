@@ -87,7 +87,8 @@ class LossLedger::Tally {
     return missing;
   }
 
-  // An item that was restored is no gain.
+  // Takes a loss that an incident has claimed. If its group has grown since, the item was restored,
+  // and cancels that gain, which must not make up for another loss.
   void AddClaimed(uint32_t group) {
     if (counts_[group].missing < 0) return void(Shift(group, 1));
     ++counts_[group].claimed;
@@ -96,8 +97,11 @@ class LossLedger::Tally {
   }
 
   // A package is ruined when half of its items are gone, or its rows in a table that is empty now.
+  // `half` is deleted + held >= (living + deleted) / 2, because it had living + deleted items.
   void Harm(const Gone& gone, bool held) {
-    if (before_claim_) return;  // what a package has left is the work of that incident
+    // A later incident has reduced `living`, so a small earlier loss would look like half a
+    // package.
+    if (before_claim_) return;
     const uint64_t living = ledger_.packages_.all[gone.was.package].items;
     const auto [entry, is_new] = harmed_.try_emplace(gone.was.package);
     Harmed& harmed = entry->second;
@@ -111,7 +115,7 @@ class LossLedger::Tally {
   const LossLedger& ledger_;
   std::unordered_map<uint32_t, Count> counts_;  // by group
   std::set<uint32_t> large_;                    // the tables that may lack the minimum of rows
-  bool before_claim_ = false;
+  bool before_claim_ = false;  // the walk back has passed a claimed item that is still missing
   std::unordered_map<uint32_t, Harmed> harmed_;  // by package
   int64_t lost_ = 0;
   int64_t all_;
@@ -204,7 +208,7 @@ void LossLedger::Put(const Item& item, const LogPoint& before) {
     was = *found;
     Remove(*was, table);
   } else if (!current_.gone.empty() && current_.gone.back().was.name == entry.name) {
-    was = current_.gone.back().was;  // it moves to another package
+    was = current_.gone.back().was;  // it only changes its package
     current_.gone.pop_back();
   }
   Insert(entry, table);
@@ -212,6 +216,7 @@ void LossLedger::Put(const Item& item, const LogPoint& before) {
   if (compared_) renewed_.insert(entry.name);
   if (was && ((of_ == Of::kRows && !by_move) || was->content == entry.content)) return;
   if (was) {
+    // To get back the content from before a closed incident (see Close) is no loss.
     const bool restores = former_.erase(entry.name ^ entry.content) > 0;
     NoteGone({.was = *was,
               .group = of_ == Of::kRows ? GroupOf(table) : was->content,
@@ -318,9 +323,12 @@ std::optional<Loss> LossLedger::FindOnset() const {
       core = step;
       const int64_t window_us =
           *std::ranges::lower_bound(kLossWindowsUs, newest->time_us - core->time_us);
+      // A heuristic: in one window, ordinary work may lose a twentieth of the share that is much.
+      // Half of the minimum is a floor for small sources, whose share is next to nothing.
       pace = std::max(static_cast<double>(rules_.min) / 2, static_cast<double>(*share) / 20) /
              static_cast<double>(window_us);
     }
+    // The losses since this step, beyond the ordinary pace. The onset is where that is highest.
     const double score = static_cast<double>(tally.lost()) -
                          pace * static_cast<double>(core->time_us - step->time_us);
     if (score > best) {
@@ -340,7 +348,7 @@ std::optional<Loss> LossLedger::FindOnset() const {
 }
 
 // A deleted item is kept if its content lives on. Each living item stands in for one deleted item.
-// A file that is moved again passes that on to its new name.
+// A file that is renamed again passes that on to its new name.
 void LossLedger::KeepMoved() {
   struct Copies {
     int64_t living = 0, used = 0;
@@ -376,9 +384,13 @@ void LossLedger::KeepMoved() {
 void LossLedger::KeepScratch() {
   if (living_packages_ == 0) return;
   struct Balance {
+    // `gained`: the recent rows that the table still has. `older_gone`: rows from before the steps
+    // that it has lost. A table that is filled again from empty replaces these, which is no gain.
     int64_t gained = 0, older_gone = 0;
   };
   std::map<uint32_t, Balance> balances;  // by table
+  // Counts the older rows that live on in some other table. Any table's gains may be these rows, so
+  // only its gains beyond this number are certainly new, and can go as scratch.
   int64_t moved = 0;
   for (Step& step : steps_) {
     for (const Gain& gain : step.gains) {
@@ -389,6 +401,7 @@ void LossLedger::KeepScratch() {
       Balance& table = balances[gone.group];
       const bool loose = gone.was.package == 0 && !gone.by_move;
       if (loose && gone.claim == 0 && table.gained > moved) gone.kept = gone.scratch = true;
+      // A claimed loss may make `gained` negative, so that its restore counts as no gain.
       if (table.gained > 0 || gone.claim != 0) {
         --table.gained;
       } else if (loose && !gone.scratch) {

@@ -9,6 +9,10 @@
 // An incident claims the losses that it is about. They do not count again, so the next large loss
 // is found separately, with its own last good recovery point.
 //
+// A loss "by a move" (`by_move`) is what a source lacks after it was moved to another database or
+// folder; see CompareWith. That differs from an item that has moved to another name or table, which
+// is "kept", and no loss. "Much" means beyond the IncidentRules; see Tally::Much.
+//
 // Pure. Thread-safety: none.
 #pragma once
 
@@ -226,6 +230,7 @@ class LossLedger {
   Groups tables_, packages_;
   uint64_t living_packages_ = 0;
   std::deque<Step> steps_;  // the oldest first
+  // The step that is still open, and a pseudo-step with the vanished files of Hold.
   Step current_, held_;
   std::optional<LogPoint> compared_;
   std::unordered_set<uint64_t> renewed_;  // the names that the new place has written since then

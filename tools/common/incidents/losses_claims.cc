@@ -88,6 +88,7 @@ void LossLedger::ClaimSequels(Step* step) {
       const std::optional<uint32_t> now = ContentOf(gone.was.name);
       if (gone.was.content != file.left && now != file.good) continue;
       gone.claim = number;
+      // What goes here is only a loss if it is the good content.
       gone.kept = file.good != gone.was.content;
       if (!gone.kept || GoesOn(claim, gone, step->time_us)) file.left = now;
     }
@@ -221,6 +222,7 @@ bool LossLedger::IsTableBack(uint32_t number, uint32_t table,
     }
   }
   if (back == lost || (fewer <= 0 && 2 * back >= lost)) return true;
+  // Little is the configured share of the lost rows, but at most a fifth, which is a heuristic.
   const auto is_little = [&](int64_t rows) {
     return rows * 100 < lost * static_cast<int64_t>(std::min<uint64_t>(rules_.percent, 20));
   };

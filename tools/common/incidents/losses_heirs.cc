@@ -6,8 +6,10 @@
 
 namespace kembar::incidents {
 
-// Counts for each table the rows that it has gained and has not lost, and that stand in for no
-// other. A row that has moved on is not lost.
+// A deleted row counts as moved only if its new table, the "heir", has a spare row for it, and each
+// spare row serves once. This counts the spare rows of each table: those that it has gained and has
+// not lost, and that serve no deleted row yet. A row that has moved on to a third table is not
+// lost.
 class LossLedger::SpareRows {
  public:
   explicit SpareRows(const std::deque<Step>& steps) : steps_(steps), end_(steps.size()) {

@@ -48,7 +48,8 @@ bool IsColumnOfTimes(const capture::Column& column) {
 ReferenceSearch::ReferenceSearch(capture::TableShape table, const mapping::Mapping& mapping,
                                  std::string_view post_data, bool accepted)
     : table_(std::move(table)) {
-  // Each kind of rule names its tables in quotes.
+  // Each kind of rule names its tables in quotes, so this counts the rules about the table. Any of
+  // them refers to it, except the member rules that an acceptance waives.
   const auto named =
       std::ranges::count_if(PiecesBetween(mapping.text(), "\"'"),
                             [this](std::string_view piece) { return IsOwnName(piece); });

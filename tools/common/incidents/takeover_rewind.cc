@@ -58,6 +58,7 @@ Result<std::optional<TakeoverRecord>> TakeoverBefore(history::LogReader* log, ui
   return std::optional(takeover_history.takeovers.rbegin()->second);
 }
 
+// `good_files` is the earlier record to which damaged files have gone back; 0: none has.
 uint64_t OldestRestored(const TakeoverRecord& takeover) {
   return takeover.good_files != 0 ? takeover.good_files : takeover.as_of;
 }
@@ -70,6 +71,7 @@ Result<FileHistories> ReadUndoneFiles(history::LogReader* log, const TakeoverRec
   history::ListQuery query{
       .item_prefix = kDocumentPrefix, .as_of = history::AtIndex(at), .deleted = true};
   RETURN_IF_ERROR(log->List(query, [&](const history::Version& one) {
+    // `stopped_at` is the last record of the old agents, so a later one is not undone.
     if (one.index > takeover.stopped_at) renewed.insert(one.item);
     if (one.index > OldestRestored(takeover) && IsOfficeFile(one.item)) files.try_emplace(one.item);
     return Status::Ok();

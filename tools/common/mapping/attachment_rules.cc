@@ -223,6 +223,7 @@ Status AttachmentRules::ReadColumn(const ConfigSection& section,
     return section.Error("to", Msg("must be given, unless the mapping has exactly one [[files]]"),
                          Msg("write e.g. to = \"public.content\""));
   }
+  // Read takes [[files]] before [[linked]], so the only table of files is the first.
   read.to = to.empty() ? tables_.front().table : *ParseTableName(to);
   if (Find(read.to) == nullptr) {
     return section.Error("to", Msg("{} is the table of no [[files]] and no [[linked]]", {to}));

@@ -126,7 +126,9 @@ bool IsShortForTable(std::string_view stem, std::string_view table) {
   return stem.empty();
 }
 
-// Adds what the row leads to by `trusting`, unless its package needs that already.
+// A doubtful rule is one that nobody has confirmed, and that the file has only as a comment. Adds
+// what the row leads to by `trusting`, which has them in force, unless its package needs that
+// already.
 void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const capture::Row& row,
                         Placement* placement) {
   Attachment& of_row = placement->attachments.attachment;
@@ -169,6 +171,8 @@ void Mapping::ReadDoubtfulRules() {
 WatchedFiles Mapping::WatchedIn(const TableName& root, const capture::Row& row) const {
   WatchedFiles watched;
   if (!HasRulesForFiles(*this) || !IsTableWatched(*this, root)) return watched;
+  // The rules whose column names serve as patterns: a column that is named alike may hold numbers
+  // too.
   std::vector<const AttachmentColumn*> holders;
   for (const AttachmentColumn& rule : attachments_.columns()) {
     if (!attachments_.Find(rule.to)->has_files) continue;

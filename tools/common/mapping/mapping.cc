@@ -187,7 +187,10 @@ void Mapping::NameColumns(const ConfigFile& file) {
   for (const CodeColumn& one : CodeColumnsOf(text_)) named_.push_back({one.table, one.column, ""});
 }
 
-// The rules are rewritten, because a line of the text alone does not show to which it belongs.
+// Earlier releases must be able to read stored(), so a line that they would refuse gets a prefix
+// that makes it a comment to them. The first releases skip kHiddenRule, those before 0.3.0 skip
+// kLaterRule, and 0.3.0 skips only kRuleOf04. FromStored removes the prefixes. The rules are
+// rewritten, because a line of the text alone does not show to which it belongs.
 void Mapping::Store(const ConfigFile& file) {
   stored_ = FromStored(text_);
   // Earlier releases would misread a rule without its condition, and other rules may hang on it.
@@ -195,6 +198,7 @@ void Mapping::Store(const ConfigFile& file) {
     return std::ranges::any_of(file.All(kind),
                                [key](const ConfigSection& one) { return !one.Json(key).empty(); });
   };
+  // There are more rules than ranks if a table has several member rules.
   const bool later_features = members_.size() > member_ranks_.size() ||
                               has_key("member", "where") || has_key("attachment", "where");
   const bool hashes = HashesAValue(file);

@@ -114,6 +114,7 @@ class Mapping {
   // The order in which tables are processed, so that a row comes after the rows that it refers to.
   // Work units have rank 0, packages 1, and members 2, 3, … by their longest path to a package.
   // kUnmapped: the table is not in the mapping. For a partition, pass TableShape::root.
+  // A table outside the packages that only leads to files has kUnmapped - 1.
   static constexpr size_t kUnmapped = SIZE_MAX;
   size_t Rank(const TableName& root) const;
   // Whether any rule is about this table.

@@ -63,7 +63,7 @@ std::string PatternsAsToml(const OfficeJson& value) {
   return "[" + list + "]";
 }
 
-// Empty: the key is not on the list, or the value has another form.
+// Empty: the key is not in kCarried, or the value has another form.
 std::string CarriedAsToml(std::string_view key, const OfficeJson& value) {
   const auto* const known =
       std::ranges::find(kCarried, key, [](const auto& carried) { return carried.first; });

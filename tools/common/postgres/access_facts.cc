@@ -183,6 +183,7 @@ Result<PostgresFacts> ReadAccessOfAgent(Connection* connection, const std::strin
   return facts;
 }
 
+// `place` has the form of Connection::where(): "host=H port=P dbname=D".
 AccessRepair RepairOf(const std::string& place, const std::string& role) {
   bool is_usual = false;
   for (const char* host : {"host=/var/run/postgresql ", "host=/run/postgresql ", "host=/tmp "})

@@ -127,6 +127,7 @@ Status ReadColumns(Connection* connection, ListedTables* tables) {
     capture::TableIdentity& identity = table.info.shape.identity;
     identity.file = Number<uint32_t>(row[7]);
     identity.width = Number<uint32_t>(row[8]);
+    // Column 15 is true for a NOT NULL constraint that is NOT VALID, which older rows may violate.
     identity.columns.push_back({.number = Number<uint32_t>(row[4]),
                                 .type = Number<uint32_t>(row[9]),
                                 .modifier = Number<int32_t>(row[10]),

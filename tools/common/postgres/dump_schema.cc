@@ -319,6 +319,8 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
   RelationNames left_out;
   Result<SchemaTexts> texts = DumpSections(connection.get(), std::move(dump),
                                            OidsOfExcluded(tables, is_captured), cancel, &left_out);
+  // The snapshot must end first, so that the check sees the present names. The check comes before
+  // the error of pg_dump, because a rename or a drop may be the cause of that error.
   RETURN_IF_ERROR(connection->Execute("COMMIT"));
   RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names, left_out));
   RETURN_IF_ERROR(texts.status());

@@ -13,6 +13,7 @@ namespace {
 constexpr size_t kSessionNameBytesMax = 63;
 constexpr char kSnapshotSuffix[] = "_snapshot";
 
+// The name is cut so that a pid and the suffix still fit into the 63 bytes of a slot's name.
 std::string SnapshotSlotPrefix(const std::string& slot) { return slot.substr(0, 40) + "_"; }
 
 bool IsSnapshotSlot(const std::string& name, const std::string& slot) {

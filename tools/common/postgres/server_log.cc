@@ -219,6 +219,8 @@ class ServerLogReading {
 
   Phase phase_ = Phase::kServing;
   bool start_has_failed_ = false;  // so the next entry is of another start
+  // The result; a FATAL that becomes the result if the server's exit follows; and the last LOG
+  // entry, which may have the reason for a FATAL that only summarises.
   Entry stopped_by_, last_fatal_, last_notice_;
   Entry* open_ = nullptr;  // the one that a following DETAIL or HINT explains
   ErrorTally tally_;

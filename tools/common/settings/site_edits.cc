@@ -277,6 +277,7 @@ std::vector<std::string> CaCertificatesOf(const std::string& pem, const std::str
     const std::string body = pem.substr(begin + kBegin.size(), end - begin - kBegin.size());
     std::string one = std::string(kBegin).append(body).append(kEnd) + "\n";
     const Result<std::string> its = InstitutionOf(one);
+    // Base64 has no '-', so this keeps out a block that has another PEM block inside it.
     if (body.find('-') == body.npos && its.ok() && *its == institution) {
       found.push_back(std::move(one));
     }

@@ -138,7 +138,9 @@ Status WriteLargeObject(postgres::Connection* connection, const history::Version
     if (part.payload.size() == kPartBytes) return {};
   }
   return connection->Execute(
-      // Only shorten the object: it may already have been cut before this part.
+      // Only shorten the object: it may already have been cut before this part. 131072 is
+      // INV_WRITE, and OFFSET 0 keeps the server from merging the subqueries, so the calls run in
+      // this order.
       "SELECT lo_close(fd) FROM (SELECT fd, CASE WHEN lo_lseek64(fd, 0, 2) > $2::bigint"
       " THEN lo_truncate64(fd, $2::bigint) END FROM (SELECT lo_open(oid, 131072) AS fd"
       " FROM pg_largeobject_metadata WHERE oid = $1::oid OFFSET 0) AS opened OFFSET 0) AS cut",

@@ -55,7 +55,8 @@ void Describe(const std::vector<NodeReport>& reports, LogView* view) {
   });
   view->config = latest.log->control().config();
   if (IsPrimary(best)) return;
-  // A mirror that has restarted alone knows its primary only from the log.
+  // A mirror that has restarted alone knows its primary only from the log. That name is outdated if
+  // the mirror has promised a later epoch, or if that node answers and is not the primary.
   const std::string& logged = latest.log->control().primary();
   const auto is_logged = [&logged](const NodeReport& one) { return one.node->name == logged; };
   if (view->primary.empty() && latest.log->hard().promised_epoch() <= latest.log->epoch() &&
@@ -107,6 +108,7 @@ void SetReported(const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row
   if (peer == nullptr) return;
   AddTrouble(peer->trouble(), row);
   row->lag_bytes = peer->lag_bytes();
+  // The primary's indexes serve only for a silent node, and only if it knows anything of that node.
   if (own != nullptr || (peer->contact_ms_ago() < 0 && peer->durable_index() == 0)) return;
   row->durable_index = peer->durable_index();
   row->commit_index = peer->commit_index();
@@ -291,6 +293,7 @@ void JudgeReach(LogView* view) {
   for (const NodeRow& row : view->nodes) {
     if (row.counts && row.name != view->primary && row.answers()) ++mirrors_in_contact;
   }
+  // In the strict modes an append waits for mirrors, so a silent node that it needs is critical.
   const bool strict = view->config.mode() != v1::MODE_MAX_PERFORMANCE;
   for (const NodeRow& row : view->nodes) {
     if (row.versions_differ) {
@@ -366,6 +369,7 @@ void SetVerdict(const std::vector<NodeView>& nodes, const AlarmThresholds& limit
   }
   VerdictFacts facts = ProofOfNodes(members, view->log);
   if (limits.warn_source_s != 0 || limits.crit_source_s != 0) {
+    // The caller's limits replace those of the nodes, and JudgeSources has applied them already.
     for (PartProof& capture : facts.proof.captures) capture.fresh = capture.time_us != 0;
   }
   for (const AlarmRow& row : view->alarms) {
@@ -375,6 +379,7 @@ void SetVerdict(const std::vector<NodeView>& nodes, const AlarmThresholds& limit
   view->verdict = JudgeSafety(facts);
   const bool had_alarms = !view->alarms.empty();
   for (const Alarm& reason : view->verdict.reasons) {
+    // Beside alarms, only a gap is added: evidence that the verdict lacks.
     if (had_alarms && !IsGap(reason.condition)) continue;
     Raise(reason.condition, reason.values, view, reason.cause);
     view->alarms.back().gap = true;
@@ -455,6 +460,8 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
   for (const NodeView& node : nodes) {
     if (const v1::LogStatus* status = node.Log(log)) reports.push_back({&node, status});
   }
+  // The order matters. The rows need the description. view.nodes[i] belongs to nodes[i]. The nodes'
+  // alarms come before our own, which skip or replace them, and the verdict needs all alarms.
   if (!reports.empty()) Describe(reports, &view);
   SetSources(reports, &view);
   SetCaptures(reports, &view);

@@ -82,6 +82,8 @@ void TakeOwnReport(const client::NodeView& node, const v1::LogStatus& log, bool 
     if (site != proof->sites.end()) *site = {.name = node.name};
     return;
   }
+  // The site's own report replaces the entry in `proof` only if it covers the same captures, and is
+  // no old node's estimate (ProofOfOldNode) beside an exact proof. Otherwise it can only worsen it.
   const bool knows_all =
       std::ranges::equal(own.captures, proof->captures, {}, &PartProof::name, &PartProof::name);
   const bool exact = log.has_proof() || !best_is_exact;

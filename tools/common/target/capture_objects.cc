@@ -125,7 +125,9 @@ Result<std::optional<SlotState>> ReadSlot(postgres::Connection* connection,
       .written = slot->written,
       .synchronous = postgres::NamesStandby(slot->standby_names, config.application_name),
       .unfinished = slot->confirmed == 0};
-  // A server that gives a slot up for its size forgets where its WAL began.
+  // A server that gives a slot up for its size forgets where its WAL began (`restart` is 0). So a
+  // lost slot that still knows it, and was not idle, has lost its WAL otherwise. So has one that is
+  // ahead of the server.
   state.wal_gone =
       slot->restart != 0 && ((slot->lost && !slot->was_idle) || slot->confirmed > slot->inserted);
   if (slot->lost || slot->restart == 0)

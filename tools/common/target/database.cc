@@ -58,6 +58,7 @@ Status ReadSignsOfServer(history::LogReader* log, postgres::Connection* connecti
                         " has_function_privilege('pg_control_system()'::text, 'EXECUTE'::text)"));
   ASSIGN_OR_RETURN(const std::vector<RecordedWriterInstance> instances,
                    ReadWriterInstances(log, kDatabaseSources));
+  // An agent's claim names its database in this form: the server's start time, and the name.
   const std::string run = postgres::Text(server.at(0)[0]) + " " + name;
   signs->known_run = std::ranges::any_of(
       instances, [&run](const RecordedWriterInstance& one) { return one.instance.object == run; });
@@ -119,6 +120,7 @@ Result<TargetInspection> InspectDatabase(history::LogReader* log, postgres::Conn
                                          const std::string& name) {
   DatabaseSigns signs;
   ASSIGN_OR_RETURN(const postgres::Value here, connection->QueryValue("SELECT current_database()"));
+  // The inside comes first, because its canary decides which slots count as an agent's.
   if (here == name) RETURN_IF_ERROR(ReadSignsInside(log, connection, &signs));
   RETURN_IF_ERROR(ReadSignsOfServer(log, connection, name, &signs));
   TargetInspection inspection = JudgeDatabaseSigns(signs);
@@ -140,6 +142,9 @@ Result<DatabaseCanary> ReadDatabaseCanary(history::LogReader* log,
     ASSIGN_OR_RETURN(const ItemVersions canaries,
                      ReadCanaries(log, RowItem(kCanaryTable, key), written_us));
     best = std::max(best, CanarySign::kAhead);
+    // The canary is a row whose time the agent renews. Versions come newest first, so `first` ends
+    // as the oldest record with the database's time, and `later` as the one after those with that
+    // time.
     uint64_t first = 0, later = 0;
     for (const history::Version& version : canaries) {
       const Result<capture::Row> canary = capture::DecodeRow(version.payload);

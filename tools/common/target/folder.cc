@@ -203,6 +203,8 @@ class FolderInspector {
     RETURN_IF_ERROR(ReadCanary(tree, &signs));
     // All file systems give their roots the same few numbers.
     constexpr uint64_t kRootInodesMax = 256;
+    // An instance is one claim of an agent. Its `object` is "DEVICE:INODE" of its folder, and
+    // `system` identifies one boot. `present`: the source is still read there.
     const std::string inode = ":" + std::to_string(tree.id().second);
     for (const auto& [instance, index, claim_id, present] : instances_) {
       if (!instance.object.ends_with(inode)) continue;
@@ -211,6 +213,8 @@ class FolderInspector {
                         instance.object == std::to_string(tree.id().first) + inode;
       // A new folder may get the inode of a deleted one, and a cloned machine has the same inodes.
       const bool runs = here && same_boot && !HasEnded(instance, self_);
+      // The same inode on another machine or device may be a network mount. That needs a second
+      // sign.
       const bool mounted = !here && tree.id().second > kRootInodesMax;
       signs.had_writer |= runs || (here && (same_boot || signs.canary == CanarySign::kNone));
       signs.is_read |= present && (runs || (mounted && signs.canary == CanarySign::kCurrent) ||
@@ -234,6 +238,7 @@ class FolderInspector {
     const Result<std::string> text =
         file.ok() ? ReadToEnd(file->get(), kCanaryFile, kCanaryBytesMax) : file.status();
     if (!text.ok() || !text->starts_with(kDocumentsSources)) return {};
+    // The text is "SOURCE SECONDS", with the time at which it was written.
     const int64_t written_s = std::strtoll(text->c_str() + (text->rfind(' ') + 1), nullptr, 10);
     if (written_s <= 0 || written_s > files::kTimeLimitNs / kSecondNs) return {};
     // The agent renames the file at once. A copy has a later ctime, or another time than its text.
@@ -244,6 +249,8 @@ class FolderInspector {
     if (log_ == nullptr) return {};
     ASSIGN_OR_RETURN(const ItemVersions canaries,
                      ReadCanaries(log_, DocumentItem(kCanaryFile), written_s * 1'000'000));
+    // Versions come newest first. One is current if the present writer has recorded it, and all
+    // newer ones of its source are so recent that a cache may still hide them.
     bool current = true;
     for (const history::Version& version : canaries) {
       const Result<Document> canary = DecodeDocument(version.payload);
@@ -291,6 +298,7 @@ class FolderInspector {
     return {};
   }
 
+  // Whether this is the very file that was recorded. A copy cannot have the same ctime.
   static bool IsOriginal(const Tree& tree, const std::string& path, const FileFacts& facts,
                          const Document& document) {
     return facts.ctime_ns == document.ctime_ns && facts.mtime_ns == document.mtime_ns &&

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // folder.h — inspects a folder into which a command would write. It changes nothing.
 //
+// The marks are Kembar's own files there: the canary, which the agent rewrites regularly, the
+// marker of a warm standby, and the marker that names the log of the uploads. FolderSigns in
+// signs.h defines what is gathered, and JudgeFolderSigns decides.
+//
 // It reads the marks and a sample of 48 files. A copy has the canary too, but with another ctime.
 // So the canary shows the folder in use only if its ctime, or the folder's inode, is the recorded
 // one. The other ctimes show uploads without a canary. A snapshot of a disk keeps all ctimes.

@@ -158,6 +158,8 @@ Result<std::vector<AwaitedSource>> StopAgents(const client::LogHandle& handle,
           order, GiveOrder(handle, agent.result.source, WriterItem::kStop, {agent.items.id()}));
     }
     if (!agent.result.why_not.empty()) continue;
+    // FlushAgents has set `order`, and has waited for the reply, unless the agent was stopped
+    // before.
     const bool has_answered = agent.order != 0;
     ExpectReply(order, &agent);
     // It confirms only when its running jobs have ended.

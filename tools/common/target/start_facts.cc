@@ -53,6 +53,8 @@ Result<uint64_t> FindReachedCanary(const DatabaseAndLog& both, const std::string
                                      canaries.push_back(version);
                                    return Status();
                                  }));
+  // A binary search, because the server is older than all canaries before some position in the
+  // list.
   size_t low = 0, high = canaries.size();
   while (low < high) {
     const size_t middle = (low + high) / 2;
