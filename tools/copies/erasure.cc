@@ -49,6 +49,7 @@ std::vector<const client::NodeView*> SitesForErasure(const client::LogHandle& ha
 
 // One cancellation is enough. Otherwise the order has come as far as the slowest site.
 void JoinErasure(const v1::ReleaseInfo& one, v1::ReleaseInfo* all) {
+  // The states ascend: ordered, waiting, done, cancelled.
   const bool cancelled = std::max(one.state(), all->state()) == v1::RELEASE_STATE_CANCELLED;
   all->set_state(cancelled ? v1::RELEASE_STATE_CANCELLED : std::min(one.state(), all->state()));
   if (all->cancelled_by().empty()) all->set_cancelled_by(one.cancelled_by());

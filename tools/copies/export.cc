@@ -224,6 +224,8 @@ Result<ExportResult> ExportLog(const client::LogHandle& handle, const std::strin
   if (erased.shown_at > copy.records()) {
     RETURN_IF_ERROR(CopyRecords(node.get(), log, node->losses.get(), &copy));
   }
+  // `here` is what this node has erased. `anywhere` adds what another site may have erased already:
+  // such contents are still copied if a site has them, but their absence is no loss.
   RETURN_IF_ERROR(LeaveOutOfExport(erased.here, dir, &copy));
   const client::Fetcher fetcher(log, holders);
   const Msg copying = Msg("copy the documents of log {}", {log});

@@ -25,6 +25,8 @@ constexpr uint64_t kUnreadNamedMax = 20;
 constexpr client::Millis kCarriedShownEvery{250};
 constexpr client::Millis kFreeSpacePollInterval{5'000};
 
+// A chunk is "named" if a record at the site lists it. Unnamed chunks are taken only during the
+// initial sync, when their records are still to come; otherwise they count as foreign.
 class ContentsImporter {
  public:
   ContentsImporter(const client::LogHandle& handle, const CarriedDisk& disk, client::NodeView site)
@@ -49,6 +51,8 @@ class ContentsImporter {
     uint64_t unrecorded = 0;
     for (const auto& capture : status().proof().captures()) unrecorded += capture.left_bytes();
     const Status named = ReadNamed();
+    // Without the right to read records, UseOf asks Blob.Needs. An older node lacks that call, so
+    // there the refusal stays an error.
     may_read_ =
         named.code() != Code::kDenied || site_.status.release().newest_protocol() < kNeedsProtocol;
     if (may_read_) RETURN_IF_ERROR(named);
@@ -68,6 +72,8 @@ class ContentsImporter {
     }
     RETURN_IF_ERROR(Flush());
     RETURN_IF_ERROR(FindHeld());  // the link has worked meanwhile
+    // In a status, 0 bytes left also means "not known". `unrecorded` is what the agent has still to
+    // send; unnamed chunks that a mirror now holds will not cross the link.
     const bool knows_rest = may_read_ || LackingBytes() != 0 || status().documents().missing() == 0;
     if (knows_rest && (!done_.initial_sync || unrecorded != 0)) {
       const uint64_t spared = FeedsPrimary() ? 0 : std::min(unrecorded, done_.unnamed_bytes);
@@ -260,6 +266,7 @@ class ContentsImporter {
 
   // Half a file is of no use, and half a dump would take the space of all bids.
   Status TakeFile(const CarriedDisk::File& file) {
+    // If the file may not fit, read it twice: first to see whether all its new unnamed chunks do.
     std::set<Digest> too_much;
     if (done_.initial_sync && !file.is_export && !Fits(waiting_bytes_ + file.bytes)) {
       RETURN_IF_ERROR(Flush());

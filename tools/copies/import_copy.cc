@@ -90,8 +90,8 @@ Status AppendCopy(const client::LogHandle& handle, const CopyPlan& plan, LogCopy
       const auto is_held = [copy](const Digest& chunk) { return copy->Holds(chunk); };
       if (copy->IsLeftOut(view.index) &&
           !std::ranges::all_of(ChunksNamedBy(view.kind, view.item, view.payload), is_held)) {
-        // The order means nothing in another log. Without a record, an older version would stand
-        // in.
+        // The content was erased, and its erasure order means nothing in another log. Append a
+        // deletion, because without any record an older version would look current.
         record.set_kind(v1::RECORD_KIND_DELETE);
         record.clear_payload();
         ++done->erased;

@@ -68,6 +68,8 @@ common::TargetOffice CopyPlan::OfficeOfCopy() const {
     alike += newest.alike;
   }
   if (captured == 0 || !copy_is_captured_) return common::TargetOffice::kThisOffice;
+  // Heuristics: it is another office if most items that both have differ, and this one if at least
+  // a quarter of the log's captured items are alike in the copy.
   if (2 * alike < met) return common::TargetOffice::kAnotherOffice;
   return 4 * alike >= captured ? common::TargetOffice::kThisOffice : common::TargetOffice::kUnknown;
 }

@@ -43,6 +43,7 @@ class Importer {
         for (const std::string& code : package.codes()) codes[code].push_back(name);
       }
       import::ChoosePackages(names, files_, codes);
+      // KeepItemsOfContracts needs the log's items. The plan reads them again below.
       RETURN_IF_ERROR(ReadKnown());
       for (import::ImportFile& file : files_) {
         KeepItemsOfContracts(&file);
@@ -180,6 +181,9 @@ class Importer {
       const bool planned =
           std::ranges::any_of(rows, [this](auto* row) { return plan_.contains(row); });
       const auto by_date = [](const import::RowDraft* row) { return row->date_us; };
+      // The log may show other values for the package if its last row had to be interpreted, or if
+      // its releases are not in the order of their dates. If no row of it is appended anyway, the
+      // last one is compared with the log below.
       const bool doubt = rows.back()->interpreted || !std::ranges::is_sorted(rows, {}, by_date);
       if (!planned && doubt) doubtful.push_back(rows.back());
       if (!ocds || (!planned && !doubt)) continue;

@@ -54,8 +54,8 @@ bool HoldsKnownFiles(const Tree& tree, const KnownFiles& known) {
 SourceTrace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
                              const std::set<std::string>& mounts) {
   // The canary is a file that the agent rewrites regularly, so it dates the directory. If it does
-  // not decide, most of the newest files must be there, and none may be provably too new for this
-  // copy.
+  // not decide, most of the newest files must be there, and none may be missing from a
+  // directory that is older than the file.
   if (known.empty()) return SourceTrace::kContinues;
   const CanaryState canary = CompareCanary(tree, known);
   if (canary == CanaryState::kOlder) return SourceTrace::kOlder;

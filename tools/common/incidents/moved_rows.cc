@@ -27,7 +27,7 @@ MovedRows::MovedRows(const std::vector<Deleted>& rows) {
     for (size_t i = 0; i < one.row.values.size(); ++i) ++sharing[{one.table, i, one.row.values[i]}];
   }
   for (const Deleted& one : rows) {
-    // A value is its own if less than a quarter of the table's rows share it, which is a heuristic.
+    // A heuristic: a value is its own if less than a quarter of the table's deleted rows repeat it.
     Sought& sought = sought_.emplace_back(Sought{one.name, one.table});
     for (size_t i = 0; i < one.row.values.size(); ++i) {
       const capture::Value& value = one.row.values[i];

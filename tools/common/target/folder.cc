@@ -298,7 +298,8 @@ class FolderInspector {
     return {};
   }
 
-  // Whether this is the very file that was recorded. A copy cannot have the same ctime.
+  // Whether this is the very file that was recorded. A copy has another ctime, unless it is part
+  // of a snapshot of the disk.
   static bool IsOriginal(const Tree& tree, const std::string& path, const FileFacts& facts,
                          const Document& document) {
     return facts.ctime_ns == document.ctime_ns && facts.mtime_ns == document.mtime_ns &&

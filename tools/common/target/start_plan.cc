@@ -20,6 +20,8 @@ std::optional<IncidentKind> SuspicionOf(const StartFacts& facts) {
   if (facts.marker.lsn != 0 && (facts.emptied || bare)) return IncidentKind::kRecreated;
   // What such a server has lost are only canaries, and their WAL.
   if (facts.canary == StartFacts::Canary::kIdleSince) return std::nullopt;
+  // An unfinished transaction's LSN does not count, and an unfinished copy's only if the stream
+  // was unbroken.
   const bool reached = facts.marker.last || facts.marker.stream == capture::Continuity::kUnbroken;
   const bool behind = !other && reached && facts.flushed < facts.marker.lsn;
   if (behind || facts.diverged || facts.canary == StartFacts::Canary::kOlder)
@@ -57,6 +59,7 @@ StartPlan AdmitDatabase(const StartFacts& facts) {
                             facts.marker.stream == capture::Continuity::kDoubted,
             .expected = true};
   }
+  // Such a database waits for a person even if it turns out to lack no row.
   const bool stranger = (facts.server == StartFacts::Server::kOther && !IsSuccessor(facts)) ||
                         (facts.emptied && facts.marker.lsn != 0);
   StartPlan plan{.way = stranger ? kWait : kStream, .discontinues = suspicion.has_value()};
@@ -98,12 +101,16 @@ StartPlan DecideStart(const StartFacts& facts) {
   StartPlan plan = AdmitDatabase(facts);
   if (plan.way != StartPlan::Way::kStream) return plan;
   const capture::Marker& marker = facts.marker;
+  // The log is at a point from which a stream can go on: after or inside a streamed transaction,
+  // after a finished copy, or inside a copy that has not broken the stream.
   const bool consistent =
       marker.lsn != 0 && (marker.last || marker.xid != 0 || marker.stream == kUnbroken);
   plan.discontinues = plan.discontinues || IsShaken(facts);
   plan.lost = WhyChangesAreLost(facts, consistent, plan.discontinues);
   if (consistent && plan.lost.empty()) return plan;
   const bool equal = facts.lacking && facts.lacking->differing == 0;
+  // A copy in doubt does not delete a package's row that the database lacks. There is no doubt if a
+  // person has accepted the database, if its rows equal the log's, or if the log has none.
   const bool trusted = plan.expected || equal || !facts.has_state;
   plan.way = StartPlan::Way::kCopy;
   plan.stream = !trusted && (IsShaken(facts) || marker.stream == kDoubted) ? kDoubted : kBroken;

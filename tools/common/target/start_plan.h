@@ -15,6 +15,8 @@
 
 namespace kembar::common {
 
+// A canary is a row that the agent writes regularly, so an old copy of the database has an older
+// one. A marker ends each batch in the log, and names its transaction and LSN.
 struct StartFacts {
   // The server, compared with the one that the log names.
   enum class Server : uint8_t { kSame, kNewTimeline, kOldTimeline, kOther };

@@ -24,7 +24,9 @@
 namespace kembar::common {
 namespace {
 
-// Reads the signs that both kinds of place have.
+// Reads the evidence that a database and a folder (each a "place") have in common. A "claim" is the
+// item that names the one agent which writes a source; a "move" is an order that lets another agent
+// take it. A takeover writes the same "mark" into its move and into the place that it has restored.
 class SourceInspector {
  public:
   struct Place {
@@ -103,6 +105,7 @@ class SourceInspector {
 
   Result<MoveSign> ReadMove() const {
     if (!items_.move || items_.move->plain) return MoveSign::kNone;
+    // A move names the claim that it replaces, so another id means that an agent has used it.
     const bool is_taken = items_.move->of != items_.id();
     const std::string& source = question_.source;
     ASSIGN_OR_RETURN(const auto order,
@@ -117,6 +120,8 @@ class SourceInspector {
     if (!last || last->index < order->index) return MoveSign::kCopying;
     if (is_database()) return MoveSign::kNone;
     const CaptureReport report = DecodeCaptureReport(last->payload).value_or(CaptureReport{});
+    // The folder is copied once its recovery point, `behind_ms` before the report, is after the
+    // move.
     const bool copied =
         report.until_us != 0 && report.behind_ms < (last->time_us - order->time_us) / 1'000;
     return copied ? MoveSign::kNone : MoveSign::kCopying;
@@ -211,6 +216,7 @@ Status ReadInsideDatabase(history::LogReader* log, const TargetStateQuery& quest
                      history::ReadCaptured(log, inspector->expected(), question.source));
     lacks_tables = !std::ranges::all_of(logged.tables,
                                         [](const auto& one) { return history::IsOwn(one.first); });
+    // A takeover's result is rightly empty if the log had no tables of the application either.
     if (signs.marked) signs.filled = !lacks_tables;
   }
   if (!inspector->NeedsMore()) return {};
@@ -332,6 +338,7 @@ Result<TargetStateReport> ReadFolderTargetState(const client::LogHandle& handle,
   if (!signs.filled && (signs.marked || signs.is_writer)) {
     ASSIGN_OR_RETURN(const auto logged,
                      ReadLoggedFiles(handle, question.source, inspector.expected()));
+    // An empty folder is not absent if the log has no file but the canary either.
     signs.filled = logged.size() == logged.count(kCanaryFile);
   }
   if (!inspector.NeedsMore()) return inspector.Inspect();

@@ -88,6 +88,7 @@ Result<std::array<std::vector<ObjectName>, 2>> ArchiveReader::OwnVersions(
   for (const size_t which : {size_t{0}, size_t{1}}) {
     const bool is_pack = which == 1;
     for (const ObjectInfo& version : versions[which]) {
+      // A single version needs no test. Without a readable head, all versions count as ours.
       if (head && versions[which].size() > 1) {
         if (version.size > (is_pack ? PackObjectBytesMax(head->blocks) : kHeadBytesMax)) continue;
         const uint64_t size = is_pack ? PackBeginningBytes(head->blocks) : kHeadBytesMax;

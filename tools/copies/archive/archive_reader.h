@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // archive_reader.h — reads the archive of one log from an object store.
 //
+// An archive is a tree of steps, each with a head (its description) and a pack (its data).
+//
 // Whoever has the store's own key can add objects, and can hide each object behind a newer version
 // or a deletion. So this class lists versions, and takes the one that the archive's key opens.
 //

@@ -70,6 +70,8 @@ Result<LogFaults> VerifyLog(const ArchiveReader& archive_reader, int64_t lock_us
     Status checked = WithRewriteHint(read.damage, read.damaged_step);
     uint64_t step = read.damaged_step;
     if (checked.ok() && lock_us != 0) {
+      // Locks must last as long as the head says, but at least until now. A promise beyond the
+      // configured lock time is not held against the store.
       const int64_t until_us = std::clamp(end.head.locked_until_us, WallUs(), WallUs() + lock_us);
       checked = CheckLocks(archive_reader, archive_reader.tree().ChainTo(end.name).steps, until_us,
                            &step);

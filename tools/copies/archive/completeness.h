@@ -14,6 +14,9 @@
 
 namespace kembar::archive {
 
+// A history is one branch of the archive's steps, and its end is its last step. A run has "left" an
+// end if it went on from an earlier step on purpose, as with --new-history.
+
 // Called once for each history that is read.
 using NewProgress = std::function<StepProgress()>;
 

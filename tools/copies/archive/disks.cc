@@ -65,6 +65,7 @@ Status CheckDiskIsThere(const std::vector<ArchiveReport>& reports,
         Msg("mount a disk there. If the archive is a plain folder from now on: "
             "kembarctl archive give-up {}",
             {report.name});
+    // The path was below the mount point `was`, and now belongs to a file system further up.
     if (now.path.starts_with(was) && was.size() > now.mount_point.size()) {
       return {Code::kPrecondition, Msg("no disk is mounted at {}", {was.substr(0, was.size() - 1)}),
               hint};

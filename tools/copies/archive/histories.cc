@@ -72,6 +72,7 @@ Result<ArchiveHistories> FindHistories(const ArchiveReader& archive_reader) {
     bool known = false;
     for (size_t i = 0; i < found.best.size() && !known; ++i) {
       ASSIGN_OR_RETURN(known, IsSameHistory(archive_reader, found.best[i], end));
+      // The best come first. So a longer end of the same history has lost objects or records.
       if (!known || end.records() <= found.best[i].records()) continue;
       found.doubt = {
           Code::kCorrupt,

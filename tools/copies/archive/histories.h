@@ -19,6 +19,9 @@ namespace kembar::archive {
 // kCorrupt: the head cannot be read.
 Result<HistoryEnd> ReadEnd(const ArchiveReader& archive_reader, const StepName& name);
 
+// An end is the last step of a history. It is "left" if a later run has abandoned it on purpose.
+// "Best" is by SortBestFirst: no object missing, then the fewest lost records, then the most
+// records.
 struct HistoryEnds {
   // The best first. For a head that cannot be read, this has the newest one before it that can.
   std::vector<HistoryEnd> readable;

@@ -63,6 +63,8 @@ class HistoryReader {
     reading_.root = tree_.Root();
     ForgetErased(end);
     reading_.missing_chunks = lacking_.size();
+    // A chunk that the head lists as owed (not sent yet) is missing, but no damage. kOwedOrder says
+    // that erased contents were skipped and their order is not archived yet, so any may be such.
     for (const Digest& chunk : end.head.owed) lacking_.erase(chunk);
     if (std::ranges::count(end.head.owed, kOwedOrder) != 0) lacking_.clear();
     for (const auto& entry : lacking_) {
@@ -116,6 +118,7 @@ class HistoryReader {
     reading_.bytes += BytesOfStep(step);
     RETURN_IF_ERROR(TakeChunks(step));
     const bool follows = head.before.size() == tree_.size() && head.before.edge() == tree_.edge();
+    // Records may be skipped only after a gap or after damage, and only forwards.
     const bool may_skip = lost_before_ || !reading_.damage.ok();
     if (!follows && !(may_skip && head.before.size() > tree_.size())) {
       Damaged(step.name.number,

@@ -57,6 +57,7 @@ Status ForEachStepAtOnce(std::span<const StepName> steps, uint64_t* failed,
 Status RenewVersion(ObjectStore* store, const ObjectName& version, int64_t until_us) {
   Status extended = store->ExtendLock(version, until_us);
   if (extended.code() == Code::kNotFound) return {};
+  // A server refuses to shorten a lock, so a refusal is fine if the lock already lasts long enough.
   if (extended.code() != Code::kDenied) return extended;
   ASSIGN_OR_RETURN(const ObjectLock lock, store->LockOf(version));
   return HoldsUntil(lock, until_us) ? Status() : extended;
@@ -95,6 +96,7 @@ Status ProveLock(ObjectStore* store, int64_t now_us) {
   ObjectName proof{ProofFolder() + ToHex(RandomBytes(16))};
   ASSIGN_OR_RETURN(proof.version, store->Put(proof.key, content, until_us));
   if (proof.version.empty()) return failed(Msg("the bucket keeps no versions"));
+  // Whether this has shortened the lock shows below, where the lock is read back.
   Status shortened = store->ExtendLock(proof, until_us - kProofLockUs / 2);
   if (shortened.code() == Code::kUnavailable) return shortened;
   Status deleted = store->Delete(proof);

@@ -112,6 +112,8 @@ StepChain StepTree::ChainTo(const StepName& end) const {
     const auto older =
         std::ranges::find_if(ends, [number](const StepName& one) { return one.number < number; });
     step = older == ends.end() ? nullptr : &*older;
+    // The step after the older end is missing. If that end has the parent's number, it is of
+    // another branch, and the parent itself is missing.
     chain.first_missing = step == nullptr ? 1 : std::min(step->number + 1, number - 1);
   }
   std::ranges::reverse(chain.steps);

@@ -40,6 +40,7 @@ Result<ArchiveRunStart> PlanStart(const std::vector<FittedEnd>& ends) {
     if (one.fit == EndFit::kAhead) ahead = std::max(ahead, one.end.records());
     if (one.fit == EndFit::kContinued && one.end.first_incomplete == 0) usable.push_back(one.end);
   }
+  // Another history is reported first, because waiting for the node would not resolve it.
   if (ahead != 0 && start.others.empty()) {
     return Status(Code::kUnavailable,
                   Msg("the archive has {} {record|records}, and this site has fewer", {ahead}),

@@ -16,6 +16,8 @@
 
 namespace kembar::archive {
 
+// An archive is a tree of steps. An end is "left" if a later run has abandoned it on purpose.
+
 // A step at which a restore can end, or after which a run can go on.
 struct HistoryEnd {
   StepName name;

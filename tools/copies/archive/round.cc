@@ -19,6 +19,8 @@ class RoundRunner {
       : store_(store), key_(key), log_(log), source_(source), options_(options), report_(report) {}
 
   ArchiveRoundResult Run() {
+    // The configuration names another bucket or directory, so what was known of the old one is
+    // void.
     if (report_->place != store_->where()) {
       *report_ = {.name = report_->name,
                   .place = store_->where(),
@@ -34,6 +36,7 @@ class RoundRunner {
     const bool paused = round_.written.paused;
     if (checks && round_.written.end && !paused) Note(Check());
     const bool finished = round_.failure.ok() && !paused;
+    // Only a round that has finished may clear earlier damage.
     if (finished || !round_.damage.ok()) report_->damage = round_.damage.message();
     report_->failure = round_.failure.message();
     report_->renewal = renewal_.Encode(key_, AboutRenewal());
@@ -77,6 +80,8 @@ class RoundRunner {
                    Msg("they are sent again; find out why the server did not keep them")});
     }
     WriteOptions write = options_.write;
+    // The earliest end of any older lock. An empty archive has no such limit; 0 makes a renewal
+    // due.
     write.locked_until_us = archive_reader.tree().by_id().empty() ? INT64_MAX : 0;
     if (last) write.locked_until_us = last->head.locked_until_us;
     const StepChain kept = last ? archive_reader.tree().ChainTo(last->name) : StepChain();
@@ -158,6 +163,7 @@ class RoundRunner {
           std::min(end.head.locked_until_us, began_us_ + options_.write.lock_us);
       uint64_t failed = 0;
       Status locked = CheckLocks(archive_reader, sample, until_us, &failed);
+      // Unless a renewal under way will reach that step, renew all locks now, and check once more.
       if (locked.code() == Code::kCorrupt && !renewal_.Waits(failed)) {
         renewal_ = LockRenewal(std::max(until_us, renewal_.until_us()), LastStep(archive_reader));
         RETURN_IF_ERROR(Renew(archive_reader, &chain, end.head.locked_until_us));

@@ -61,6 +61,9 @@ Status BatchWithoutEnd() {
           Msg("kembarctl verify")};
 }
 
+// Fills steps with records and the chunks that they name. A chunk is "owed" while a record of the
+// archive names it and no pack holds it; each head lists these, and the next run asks for them
+// again.
 class StepWriter {
  public:
   StepWriter(const ArchiveReader& archive_reader, ArchiveSource* source,
@@ -100,9 +103,11 @@ class StepWriter {
     ASSIGN_OR_RETURN(erased_, source_->ReadErased());
     ASSIGN_OR_RETURN(const ArchiveSource::Reach reach, source_->Now());
     RETURN_IF_ERROR(AddRecords(reach.committed));
+    // Only the checkpoint is left, so the turn is finished even if its time is over.
     may_pause_ = false;
     RETURN_IF_ERROR(StopOwingErased());
     const bool needed = has_news_ || options_.must_write;
+    // Without news, a step is written only to add a signature that the archive still lacks.
     if (head_.after.size() == 0 || (!needed && head_.signed_records == first_)) return {};
     const Result<bool> is_signed = AddCheckpoints();
     if (is_signed.ok() && *is_signed) {
@@ -198,6 +203,7 @@ class StepWriter {
 
   void WantChunksOf(const RecordView& record) {
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return;
+    // The node has erased this content. The archive owes the order instead; see StopOwingErased.
     if (erased_.here.contains(record.index)) {
       owed_.insert(kOwedOrder);
       return;
@@ -227,6 +233,7 @@ class StepWriter {
       const auto hides = [index = uses[i]](const auto& gap) {
         return gap.first <= index && index <= gap.second;
       };
+      // A chunk is not sure to be archived if its first record was erased or lies in a gap.
       if (uses[i] == 0 || erased_.anywhere.contains(uses[i])) continue;
       if (std::ranges::none_of(head_.gaps, hides)) known_.insert(chunks[i]);
     }

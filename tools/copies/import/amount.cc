@@ -75,6 +75,7 @@ bool Ungroup(std::string_view text, AmountParts* parts) {
   if (first != text.npos) {
     parts->groups = text[first];
     for (size_t i = 0; i < text.size(); ++i) {
+      // The separator must be every fourth character from the end, and nowhere else.
       if ((text[i] == parts->groups) != ((text.size() - i) % 4 == 0)) return false;
     }
     std::erase(parts->whole, parts->groups);
@@ -95,6 +96,7 @@ std::optional<AmountParts> SplitAmount(std::string_view typed) {
   }
   if (last != text.npos && text.find(text[last]) == last) {
     const bool alone = text.find_first_of("., '") == last;
+    // One separator after one to three digits and before exactly three may group thousands.
     parts.doubtful = alone && last <= 3 && text.size() - last == 4 && text[0] != '0';
     if (!parts.doubtful) {
       parts.point = text[last];
@@ -124,7 +126,7 @@ Result<std::string> ReadAmount(std::string_view text, AmountStyle style) {
     std::string number(text);
     std::ranges::replace(number, ',', '.');
     std::string exact = ExactDecimal(number);
-    // "9.8000000E+07" still has all its digits.
+    // No digit is lost if the exponent adds no zeros to those written, as in "9.8000000E+07".
     const bool is_whole =
         !exact.empty() && exact.size() < text.find_first_of("eE") + (IsDigits(exact) ? 0 : 1);
     return is_whole ? Result<std::string>(std::move(exact)) : DigitsLost(text);

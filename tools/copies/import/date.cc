@@ -75,6 +75,7 @@ bool ReadClock(std::string_view text, DateParts* parts) {
   TakeRun(&text, " ");
   parts->english_clock = text.starts_with("am") || text.starts_with("pm");
   if (parts->english_clock) text.remove_prefix(2);
+  // Indonesia is 7 to 9 hours ahead, so its midnight is 15:00, 16:00 or 17:00 UTC.
   parts->midnight_in_utc = (text == "z" || text == "+00:00") && clock >= "15" && clock < "18" &&
                            clock.find_first_not_of("0:.", 2) == clock.npos;
   TakeRun(&text, " ");
@@ -131,6 +132,7 @@ std::optional<DateParts> SplitDate(std::string_view typed) {
   if (words[0].size() > 2 || !ReadNumber(words[0], &parts.day)) return std::nullopt;
   if (!ReadNumber(words[2], &parts.year)) return std::nullopt;
   if (words[2].size() == 2) {
+    // A heuristic: in "26-08-05", the 26 may be a year of the 2020s, and the 05 a day.
     parts.year_in_doubt = numbers && gaps[1] == "-" && parts.day / 10 == 2 && parts.year <= 31 &&
                           parts.year != parts.day;
     parts.year += parts.year < 90 ? 2000 : 1900;
@@ -184,6 +186,7 @@ Result<std::string> ReadDate(std::string_view text, const DateStyle& style) {
     return wrong(Msg(" may have the year first; write it with four digits"));
   const bool day_first = !style.day_first.empty();
   const bool month_first = !style.month_first.empty();
+  // Refused if the file proves both orders, or none while "am" or "pm" hints at American usage.
   if (IsDoubtful(*parts) && day_first == month_first && (day_first || parts->english_clock)) {
     return wrong(Msg(" may have the day or the month first; write the name of the month"));
   }

@@ -55,6 +55,7 @@ Status ReadJson(ImportFormat format, std::string_view text, ImportFile* file) {
     return {Code::kInvalid, Msg("is JSON, but contracts made by hand are read from a table"),
             Msg("save them as .xlsx or CSV, and use {}", {ImportCommand(ImportFormat::kManual)})};
   }
+  // The rejected rows say what is wrong, unless the file is one object of no known format.
   if (own || format == ImportFormat::kOcds || rows.size() != 1 ||
       text[text.find_first_of("[{")] == '[') {
     return {};

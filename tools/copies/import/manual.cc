@@ -243,6 +243,7 @@ class PackageNames {
     const auto& codes = codes_.contains(folded) ? codes_ : tender_codes_;
     const auto found = codes.find(folded);
     if (found == codes.end()) return {};
+    // Two are enough for the message that the code is ambiguous.
     return {found->second.begin(), found->second.begin() + (found->second.size() > 1 ? 2 : 1)};
   }
 

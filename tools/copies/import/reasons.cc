@@ -55,6 +55,7 @@ std::vector<ReasonLine> SummarizeReasons(const std::vector<Reject>& reasons, siz
   }
   std::vector<ReasonLine> lines;
   for (const std::vector<const Reject*>& fault : faults) {
+    // A single further row is listed too, because its summary would take a line as well.
     const size_t listed = fault.size() == each_max + 1 ? fault.size() : each_max;
     std::vector<uint64_t> others;
     for (size_t i = 0; i < fault.size(); ++i) {

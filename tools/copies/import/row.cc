@@ -257,6 +257,7 @@ std::string_view BudgetColumn(const Row& row) {
 
 Status MapRup(const Row& row, const RowSource& source, MappedRow* mapped) {
   RowDraft* const draft = &mapped->draft;
+  // An older export has the plan's code in "id", so that wins over the columns of kRupCodes.
   const bool is_older = row.Has("/id") && (row.Has(kRupTitles[0]) || row.Has(kRupValues[0]));
   const std::string_view code = is_older ? "" : row.FirstOf(kRupCodes);
   ASSIGN_OR_RETURN(const std::string id, ReadCode(row, code.empty() ? "/id" : code, source));

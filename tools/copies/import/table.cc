@@ -102,6 +102,7 @@ Result<Sheet> ChooseSheet(std::string_view bytes, const KnownColumn& is_known, T
   Sheet* chosen = nullptr;
   for (size_t i = 0; best->known > 0 && i < sheets.size(); ++i) {
     const bool has_rows = headers[i].place + 1 < sheets[i].rows.size();
+    // A heuristic: a sheet counts if it has at least two thirds of the best sheet's known columns.
     if (!has_rows || headers[i].known * 3 < best->known * 2) continue;
     if (chosen != nullptr) {
       return Status(
@@ -134,6 +135,7 @@ bool RepeatsHeader(const SheetRow& row, const SheetRow& header) {
 
 // Whether the row has only a word such as "JUMLAH", followed by sums.
 bool IsTotal(const SheetRow& row, const SheetRow& header) {
+  // A heuristic: a total fills at most half of the columns, rounded up.
   if (row.cells.empty() || row.cells.size() * 2 > header.cells.size() + 1) return false;
   const std::string word = ColumnKey(row.cells.front().text) + "_";
   const auto begins = [&word](std::string_view one) { return word.starts_with(one); };
@@ -220,6 +222,7 @@ Status Table::Wrong(size_t column, const Msg& what) const {
 
 Status Table::CheckShape(const SheetRow& row, size_t needed) const {
   if (!row.broken.empty()) return Wrong(row.fields - 1, row.broken);
+  // A last row without a line break may have been cut, so it needs all its fields.
   const size_t least = row.ended ? needed : keys.size();
   if (separator == 0 || (row.fields >= least && row.fields <= fields)) return {};
   const Msg counts = Msg("has {} {field|fields}, the header has {}", {row.fields, header.fields});

@@ -176,6 +176,7 @@ NumberFormat ReadNumberFormat(std::string_view code) {
   if (code.size() > 1 && code.size() < 30 && code.find_first_not_of('0') == code.npos) {
     return {.digits = code.size()};
   }
+  // A "d" or "y" makes it a date, unless it is escaped, quoted or in brackets such as [Red].
   for (size_t at = 0; at < code.size(); ++at) {
     const char c = code[at];
     if (c == 'd' || c == 'D' || c == 'y' || c == 'Y') return {.date = true};
@@ -299,6 +300,7 @@ class WorkbookReader {
   Status ReadSheetList() {
     const auto open = [this](const XmlTag& tag) {
       if (tag.Get("date1904") == "1" || tag.Get("date1904") == "true") since_1904_ = true;
+      // The state is "hidden" or "veryHidden".
       if (tag.name != "sheet" || tag.Get("state").ends_with("idden")) return Status();
       const auto part = parts_.find(std::string(tag.Get("id")));
       if (part == parts_.end()) return Status();  // a chart

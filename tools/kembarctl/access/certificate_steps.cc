@@ -44,6 +44,7 @@ Result<std::string> AwaitConfirmations(const office::SiteAccess& site) {
   const Status tls = UseTlsOfSite(site);
   if (!tls.ok()) Note(Msg("Warning: {}.", {tls.what()}));
   const int64_t began_ms = MonoMs();
+  // With `commands`, somebody must act at that member, so waiting is of no use.
   const auto may_come = [began_ms](const office::Unconfirmed& one) {
     return one.commands.empty() &&
            MonoMs() - began_ms < (one.is_awaited() ? kLinkedWaitMs : kOtherWaitMs);

@@ -66,6 +66,9 @@ Result<std::vector<std::string>> LogsToArchive(Context* context,
   return std::vector{context->handle.log()};
 }
 
+// A pass gives each log that is due one turn, in which it runs one round (archive/round.h). A round
+// that outlasts its turn pauses, and goes on in the next pass.
+
 // What all rounds of one pass share.
 struct ArchiveRunning {
   const ArchiveOptions& options;
@@ -76,6 +79,7 @@ struct ArchiveRunning {
   bool others_wait;  // there are several logs
 };
 
+// `keeps`: the log can take reports, so the progress of a lock renewal is recorded in it.
 archive::ArchiveRoundResult TryRound(const Context& context, const client::LogHandle& handle,
                                      const ArchiveRunning& run, bool keeps, ArchiveReport* report) {
   const auto source =

@@ -290,6 +290,8 @@ Status CheckArchiveStore(ObjectStore* store, const archive::ArchiveSetup& setup,
   RETURN_IF_ERROR(archive::ListHeads(store, setup.key,
                                      [&formats](const archive::StepName& step, const ObjectInfo&) {
                                        NoteProgress();
+                                       // The folders of one log in formats 1 and 2 differ only in
+                                       // '/' and '_'.
                                        std::string digits = step.folder;
                                        std::ranges::replace(digits, '/', '_');
                                        formats[digits] = std::max(formats[digits], step.format());

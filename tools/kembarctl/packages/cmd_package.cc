@@ -206,6 +206,7 @@ Result<PackageList> RunPackageFind(Context* context, const PackageFilter& filter
   const auto deleted = [](const v1::Package& one) { return PackageStateText(one) == "deleted"; };
   const auto regrouped = [](const v1::Package& one) { return one.regrouped(); };
   const auto gone = [&](const v1::Package& one) { return deleted(one) || regrouped(one); };
+  // The slower search in rows is made only if the node has found no living package.
   if (std::ranges::all_of(found, gone)) {
     PackageFilter inside;
     ASSIGN_OR_RETURN(inside.packages, FindInside(context, filter.text));
@@ -260,6 +261,7 @@ void AddItems(const v1::ShowPackageResponse& answer, bool with_payload, ShownPac
   for (const v1::NeededDocument& sent : answer.documents()) {
     NeededDocument& one = shown->needed.emplace_back(client::NeededFrom(sent));
     one.arriving = sent.arriving();
+    // The log has no record of this document. AddFiles lists it if a site reports it missing.
     if (one.index == 0) continue;
     const size_t position = positions.try_emplace(one.item, items.size()).first->second;
     PackageItem& item = position < items.size() ? items[position] : items.emplace_back();

@@ -141,6 +141,7 @@ std::string ShownDeletion::Advice() const {
           ? ""
           : Say("If SPSE has newer rows in its place, it will have both after a restore.") + "\n";
   if (!shared.empty()) {
+    // The undo is the next step only if that transaction has made all of the deletions (`has_all`).
     const bool is_next = standing && shared[0].change.has_all;
     return doubt +
            (is_next ? SharedChangeLine(shared[0]) + NextText(shared[0].command)

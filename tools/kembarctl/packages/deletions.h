@@ -19,6 +19,7 @@
 
 namespace kembar::ctl {
 
+// One transaction that has deleted data of several packages, and the command that undoes it.
 struct SharedUndo {
   changes::SharedChange change;
   std::string command;
@@ -31,6 +32,7 @@ std::string SharedChangesText(const std::vector<SharedUndo>& shared);
 // Fills in `shared_change` if packages are incomplete, and the log shows it within a few seconds.
 void AddSharedChange(const client::LogHandle& handle, common::LogView* view);
 
+// It is `standing` if nothing has replaced the deleted items; otherwise it was probably daily work.
 struct ShownDeletion : restore::PackageDeletion {
   std::vector<SharedUndo> shared = {};
 

@@ -62,6 +62,8 @@ FormerFiles FindFormerFiles(const Context& context, const std::string& package,
   for (const auto& item : former->rewritten) found.rewritten.insert(files::PathOfItem(item));
   for (const changes::RemovedDocument& one : former->removed) {
     std::vector<std::string> commands;
+    // Undoing `changes` attaches the document again. The file needs a command of its own if there
+    // is no such undo, or if the undo would not bring it back.
     if (one.needs_file || one.changes.empty())
       commands.push_back(RestoreFilesCommand(context, {one.item}, one.put, dir));
     if (!one.changes.empty()) commands.push_back(UndoCommand(context, one.changes));

@@ -17,6 +17,7 @@
 namespace kembar::ctl {
 namespace {
 
+// `files` names paths, and the record at which they had the wanted content.
 std::string CommandForFiles(const Context& context, const Spoiled& files, const std::string& dir) {
   std::string command =
       common::ApplicationCommand("").starts_with("sudo") ? "sudo kembarctl " : "kembarctl ";

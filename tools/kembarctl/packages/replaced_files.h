@@ -22,7 +22,8 @@ struct ReplacedVersion {
 };
 // The newest comes first. Nothing: a warning was given, because no restore must fail for this.
 using ReplacedVersions = std::optional<std::vector<ReplacedVersion>>;
-// Each command writes into `dir`.
+// Each command writes into `dir`. Paths that are `is_foreign` are left out: they may belong to
+// another package now.
 ReplacedVersions FindReplacedVersions(
     const Context& context, const std::string& package, const v1::AsOf& as_of,
     const std::string& dir, const std::function<bool(const std::string& path)>& is_foreign);

@@ -119,6 +119,7 @@ Result<PublicKeyList> ShowCheckpointKeys(const client::Cluster& cluster,
     for (const v1::HandedKey& one : answer.handed_keys()) handed[one.key()] = one.site();
     for (const NoteKey& key : keys) {
       const std::string line = FormatNoteKey(key);
+      // A site's own listing of its key replaces what other sites have said about it.
       const bool own = !handed.contains(line) &&
                        (key.name == own_name || key.name == SiteKeyName("", answer.node()));
       if (found.by_line.contains(line) && !own) continue;
@@ -205,7 +206,8 @@ Result<ShownCheckpoint> ShowCheckpointNote(const v1::CheckpointsResponse& answer
   return ShownCheckpoint{answer.log(), answer.node(), text, verified};
 }
 
-// The newest note is that of the first node that has one. The oldest one may be at any node.
+// Shows the note of the first node that has one, and the primary is asked first. With --covering,
+// it shows the smallest checkpoint that covers the record, which may be at any node.
 Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options) {
   const bool modes[] = {options.keys, options.evidence, options.cosigned, options.covering != 0};
   if (std::ranges::count(modes, true) > 1) {

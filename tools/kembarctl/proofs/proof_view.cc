@@ -38,6 +38,8 @@ common::Json ProvenErasureJson(const Verified& verified, const Verified::Erasure
            })}};
 }
 
+// "Held" is the time since which two institutions have had a record. `belongs_from` is the record
+// that gives the content to the package; 0: none does.
 common::Json ProvenVersionJson(const Verified& verified, const FileVersion& version) {
   const bool belongs = version.belongs_from != 0;
   const bool ended = version.end != FileVersion::End::kNone;

@@ -84,6 +84,7 @@ std::string ListedChangeText(const changes::ListedChange& change, const std::set
   for (const auto& [name, table] : change.tables) {
     std::vector<std::string> parts;
     const std::string columns = Join({table.columns.begin(), table.columns.end()}, ", ");
+    // A row that was saved again under a new key counts in `deleted` and in `inserted`.
     if (table.deleted != table.reinserted)
       parts.push_back(Say("{} {row|rows} deleted", {CountMsg(table.deleted - table.reinserted)}));
     if (table.inserted != table.reinserted)
@@ -323,6 +324,7 @@ std::string CommandForFiles(const Context& context, const changes::UndoOptions& 
                             const changes::FilesReport& files) {
   constexpr size_t kPathsMax = 10;
   if (files.restorable.empty() && files.unchecked == 0) return "";
+  // `as_of` 0: no single record has all these files as they were.
   if (files.as_of == 0 || files.restorable.size() > kPathsMax)
     return UndoCommand(context, undo.changes);
   std::set<std::string> items;

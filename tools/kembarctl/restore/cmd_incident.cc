@@ -69,7 +69,8 @@ std::string TextOfIncident(const Incident& incident) {
          "\n";
 }
 
-// The commands that accept those open losses which may be clean-ups.
+// The commands that accept those open losses which may be clean-ups. An "expiry" is a loss that is
+// the application's own clean-up; a "routine" is a table or folder whose clean-ups are accepted.
 std::vector<std::string> AcceptCommands(const Context& context, const std::vector<Incident>& all) {
   std::set<std::string> options;
   for (const Incident& one : all) {
@@ -140,7 +141,8 @@ Result<IncidentList> RunIncidentList(Context* context) {
   ASSIGN_OR_RETURN(const IncidentRegistry registry, ReadRegistry(context->handle));
   list.routines = registry.routines();
   list.accept_commands = AcceptCommands(*context, list.all);
-  // A node may not raise the alarm of a very new incident yet.
+  // A node may not raise the alarm of a very new incident yet. So the nodes' alarms about incidents
+  // are replaced by those of this list, which come after the `others`.
   common::LogView view =
       common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log());
   view.names_log = !context->globals.log.empty();

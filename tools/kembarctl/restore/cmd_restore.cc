@@ -302,6 +302,7 @@ Result<DatabaseRepair> RepairDatabase(Context* context, const PlanRequest& reque
 }
 
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
+  // With --strict, a damaged record is an error instead of a noted loss.
   if (options.strict) context->handle = context->handle.PastDamage(nullptr);
   const SharedOptions& selected = context->selected;
   std::set<TableName> tables;

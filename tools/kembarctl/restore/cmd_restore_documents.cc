@@ -248,16 +248,20 @@ Result<DocumentsRestore> RunRestoreDocuments(Context* context,
                       .Prepend(Msg("restore documents"))
                       .WithHint(Msg("run the same command again: it continues where it stopped")));
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
+  // In a folder that is in use, later work is lost only in the files that were really overwritten.
   if (inspection.occupant == common::Occupant::kInUse && !inspection.nested) {
     std::erase_if(report->written, [&](const auto* one) { return !occupied.contains(one->index); });
     restore::CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
   }
   restore::SettleFileLosses(restore::FindFittingFiles(plan.files, options.dir),
                             restore::NamesSingleFiles(options.paths, options.dir, found), &plan);
+  // The running agent's own folder is whole again, so it needs its marker file, and after last-good
+  // the newest canary: with an older one, the agent would refuse it as an old copy.
   const bool is_back = is_own && rules.whole && report->IsComplete();
   if (is_back) MarkUploadsAgain(context->handle, options.dir);
   if (is_back && context->restore_target.IsLastGood())
     RETURN_IF_ERROR(RestoreNewestCanary(&log, &fetcher, options.dir, rules));
+  // The folder had none of the files, so it now lacks those that are newer than the recovery point.
   const bool lacks_later =
       is_back && occupied.empty() && report->skipped == 0 && plan.files.newer > 0;
   const std::string next = lacks_later ? NextIsLaterFiles(*context, options.dir)

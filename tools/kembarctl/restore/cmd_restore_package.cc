@@ -64,6 +64,7 @@ class PackageRestorer {
     wanted_.rules.given = given;
     wanted_.rules.on_wait = [](const Msg& text) { Note(text); };
     wanted_.rules.leaves_dropped_tables = true;
+    // The first pass only compares, and takes no locks. Write or TryWrite then repeats it.
     wanted_.rules.dry_run = true;
     RETURN_IF_ERROR(RunRepair());
     if (done_.HasWork() && !done_.Refused() && !options_.dry_run) RETURN_IF_ERROR(Write());
@@ -145,6 +146,8 @@ class PackageRestorer {
   void FindReplaced(restore::PackageRestoreRequest wish) {
     restore::PlanRequest newest = request_;
     const v1::AsOf as_of = std::exchange(newest.as_of, {});
+    // The package's paths in the newest state. Without --as-of (`with_deleted`), that is what is
+    // being restored; otherwise they are looked up when they are first needed.
     std::optional<std::set<std::string>> own;
     if (std::exchange(wish.with_deleted, true)) own = PathsOf(wanted_);
     const auto is_foreign = [&](const std::string& path) {
@@ -182,6 +185,7 @@ class PackageRestorer {
     Result<restore::RepairReport> report =
         restore::RepairRows(connection_.get(), log_.get(), wanted_.plan.database->captured,
                             wanted_.rows, wanted_.rules);
+    // 55P03 is lock_not_available: the lock_timeout has passed.
     if (!report.ok() && connection_->sqlstate() == "55P03") {
       return report.status().WithHint(Msg("SPSE is busy with these tables; try again in a minute"));
     }

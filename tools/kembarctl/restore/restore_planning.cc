@@ -20,6 +20,8 @@ Result<restore::PlanRequest> RequestOfRestore(Context* context, restore::Restore
   scope.packages.insert(scope.packages.end(), packages.begin(), packages.end());
   scope.source = context->selected.source;
   std::vector<Incident> open;
+  // Without --as-of, an open incident forces a choice. With a record or a time, RequestOf needs the
+  // open incidents too: any of them makes later files suspect.
   if (!target.IsGiven() || (scope.files && !target.IsLastGood() && !target.IsNewest())) {
     ASSIGN_OR_RETURN(open, restore::OpenIncidents(context->handle));
   }

@@ -122,6 +122,7 @@ std::map<TableName, uint64_t> RestoredPackage::LeftTables() const {
   std::map<TableName, uint64_t> tables;
   if (!wanted.left.ok()) return tables;
   for (const std::string& item : wanted.left->items) {
+    // `parents` were restored after all, because other rows need them.
     if (!rows.parents.contains(item)) ++tables[ParseItem(item).table];
   }
   return tables;

@@ -73,6 +73,7 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
   } else {
     ASSIGN_OR_RETURN(proposal,
                      propose::ProposeMapping(survey, now, propose::SameExample(text, fit)));
+    // The text of `now` with its doubtful rules, which it has only as comments, put in force.
     const std::string known = propose::WithDoubtful(now.text(), nullptr);
     const auto is_known = [&known](const propose::ProposedRule& rule) {
       return known.find(propose::RuleLines(rule)) != std::string::npos;

@@ -91,7 +91,8 @@ std::vector<office::DoubtEvidence> GatherDoubts(const Context& context, const co
   return office::GatherDoubtEvidence(context.handle.OfLog(view.log), view, own);
 }
 
-// The agent's own checks would advise to take the source back.
+// Another server's agent has taken over sources of this one. This check replaces the agent's own,
+// which would advise to take them back.
 CheckResult CheckOfDeparture(const office::Departure& departure) {
   const office::SourceElsewhere& first = departure.elsewhere.front();
   const Msg what = Msg("the agent on {} records {}, so that of this server has nothing to do",
@@ -301,7 +302,8 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         if (check.program == better.program && check.what == better.what) check = better;
       }
     }
-    // A node that starts before the command for its bucket gives its folder there up.
+    // Do not advise starting the node while its bucket needs a command: a node that starts before
+    // that command gives up its folder in the bucket.
     const auto has_command_for_bucket = [](const CheckResult& check) {
       return check.program == "kembard" && check.what == "bucket" &&
              !check.result.command().empty();

@@ -70,6 +70,8 @@ void ReportKnownName(const client::LogHandle& own, const v1::StatusResponse& her
 Result<std::string> FindOfficeAtHub(const Context& context, const client::LogHandle& own,
                                     const v1::StatusResponse& here, const InviteOptions& options) {
   const std::string& given = context.globals.node;
+  // The answer is sure only if the hub's other nodes are known, from its list or from --node, and
+  // all of them respond.
   bool is_sure = !here.hub().nodes().empty() || given.find(',') != std::string::npos;
   std::vector<client::NodeView> nodes;
   if (is_sure) {
@@ -259,7 +261,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
                      office::PrepareAdmission(own, options.dir, options.allowed, plan, other,
                                               candidacy, welcome));
     RETURN_IF_ERROR(PrepareRoleAndReceivers(options, here, &admission));
-    if (!binding) return admission.settled;
+    if (!binding) return admission.settled;  // the other site only asks; change nothing yet
     RETURN_IF_ERROR(replacement.FailOverForNewServer(other, candidacy));
     RETURN_IF_ERROR(admission.changes.Write([&options] { return ReloadNode(options.dir); }));
     return admission.settled;
@@ -375,6 +377,8 @@ Result<JoinedSites> JoinFromRunningSite(Context* context, const std::string& dir
   const bool joins_hub = undecided && office::MayBeUndeclaredHub(joined.welcome)
                              ? AskWhetherHub(*context, joined.site.name(), site.access_file)
                              : joined.welcome.hub();
+  // `hub`: this site is the other's hub already. `joins_hub`: the other is a hub, whose people may
+  // not administer the log. `is_its_hub`: this site becomes the other's hub now.
   const bool is_its_hub = joined.welcome.guest_is_hub();
   office::SiteChanges changes;
   RETURN_IF_ERROR(
