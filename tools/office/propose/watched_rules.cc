@@ -21,6 +21,9 @@ class WatchedRuleFinder {
                     std::vector<ProposedRule>* rules)
       : index_(index), mapping_(mapping), table_(table), rules_(rules) {}
 
+  // One table may hold several kinds of rows. A rule then has a condition, `only`: the column or
+  // template `where` must have the value `is`. A row of a kind without a rule, whose number leads
+  // to a table of files, gets a copy of the existing rule with its own kind.
   void Take(const capture::Row& row) {
     if (mapping_.FindMember(table_) != nullptr && mapping_.MemberFor(table_, row) == nullptr)
       return TakeOwner(row);
@@ -61,6 +64,8 @@ class WatchedRuleFinder {
     }
   }
 
+  // For a row that no [[member]] rule of its table covers: proposes one for its kind. `sorter` is
+  // the column that tells the kinds apart. If it also holds the key, two substrings split it.
   void TakeOwner(const capture::Row& row) {
     const auto owner = mapping_.UnruledOwner(table_, row);
     if (!owner || owner->first == table_) return;

@@ -52,7 +52,8 @@ Result<std::vector<UnitCandidate>> FindUnitCandidates(Survey* survey,
   ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
   Study study(survey, std::move(paths));
   RETURN_IF_ERROR(study.Load());
-  ASSIGN_OR_RETURN(const RuleDraft draft, DraftRules(&study, mapping, false, nullptr));
+  ASSIGN_OR_RETURN(const RuleDraft draft,
+                   DraftRules(&study, mapping, /*trusting=*/false, /*example=*/nullptr));
   for (const UnitLink& found : draft.units) {
     const TableName& holder = study.fields.table(found.link->child).name;
     const std::optional<TableName> packages = PackageTableAbove(mapping, holder);

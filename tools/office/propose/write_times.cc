@@ -17,6 +17,7 @@ constexpr int64_t kMicrosOfSecond = 1'000'000, kTogetherUs = 3'600 * kMicrosOfSe
 
 // Reads a transaction's number, or "2019-07-03 14:05:00.5+07" as microseconds. A day is no time.
 std::optional<int64_t> TickOf(const Value& text) {
+  // 19 is the length of "YYYY-MM-DD HH:MM:SS".
   if (!text || text->size() < 19) {
     int64_t writer = 0;
     return text && ReadNumber(*text, &writer) ? std::optional(writer) : std::nullopt;
@@ -146,9 +147,9 @@ const TimeCorrelation& WriteTimes::Compare(const Field& field, const Field& targ
     return found;
   const std::vector<const Field*> columns = TimeColumns(*fields_, field.table);
   if (own.writers.empty() && columns.empty()) return found;
-  // Numbers without gaps may count the rows of any table that grows in step with the target. One
-  // row more or less there would shift all later ones. So they must reach its end, and nearly all
-  // agree.
+  // Numbers without gaps (`counts`) may count the rows of any table that grows in step with the
+  // target. One row more or less there would shift all later ones. So they must reach its end, and
+  // all that are tried must agree. 0.9 is a heuristic.
   const std::vector<int64_t>& ids = field.ids.ids;
   const double in_table = static_cast<double>(ids.size()) * Ratio(own.rows, own.sampled());
   const int64_t steps = (ids.back() - ids.front()) / field.ids.step + 1;

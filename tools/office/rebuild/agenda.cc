@@ -247,7 +247,8 @@ void JudgeReplacing(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   if (facts.database) judge(facts.database->name, facts.database->state_report.state);
   if (!facts.directory || facts.directory->dir.empty()) return;
   const DirectoryFacts& directory = *facts.directory;
-  // A doubt about the folder changes nothing if the database must be restored in any case.
+  // A doubt about the folder changes nothing if the database must be restored in any case. In the
+  // result of a takeover, only files that differ from the log can be lost work.
   const bool matters = directory.state_report.state == common::TargetState::kOwnResult
                            ? directory.other_files > 0
                            : !facts.database || common::IsLive(facts.database->state_report.state);

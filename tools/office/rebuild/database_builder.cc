@@ -245,6 +245,8 @@ Status DatabaseBuilder::Promote(const TargetServer::Standby& standby) {
   }
   RETURN_IF_ERROR(DetachStandby(standby));
   RETURN_IF_ERROR(ApplySettings(standby.database));
+  // The caller has waited for the standby and stopped its agent (TakeoverSteps::AwaitStandby), so
+  // the promotion does not wait.
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(standby.database));
   const restore::PromoteOptions options{.dsn = dsn,
                                         .source = copy_->source(),

@@ -31,6 +31,8 @@ Status AsFileOwner(const files::Owner& user, const std::function<Status()>& work
   return ::geteuid() == 0 ? AsUser({user.user, user.group}, work) : work();
 }
 
+// Whether the owner is as planned. The mode of a directory counts only if root asks. That of a file
+// is compared by LooksRestored.
 bool IsArranged(const OwnershipPlan& arrangement, const std::string& path, const FileFacts& facts,
                 bool directory) {
   const std::optional<files::Owner> owner = arrangement.OwnerFor(path, directory);

@@ -22,13 +22,16 @@ constexpr int kFillingTimeouts = 10;
 struct StillToCome {
   uint64_t records = 0, documents = 0, unchecked = 0;
   uint64_t stored_bytes = 0;  // it grows while a large document arrives
+  // `counts`: the site knows the newest membership as committed, and that names it with its present
+  // data directory. So it is a full member.
   bool has_records = false, counts = false;
 
   bool IsNothing() const { return counts && records == 0 && documents == 0 && unchecked == 0; }
   bool operator==(const StillToCome&) const = default;
 };
 
-// Unset: one of the two does not answer.
+// `until` is the primary's commit index when the wait began. Documents that the primary lacks too
+// are not awaited. Unset: one of the two does not answer.
 std::optional<StillToCome> PollCatchUp(const client::LogHandle& handle, const std::string& site,
                                        uint64_t until) {
   const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
@@ -119,7 +122,8 @@ Status ServerReplacement::AgreeTo(const Needed& needed) {
 Status ServerReplacement::Agree() {
   ASSIGN_OR_RETURN(const auto all, FindNeeded());
   for (const auto& [log, needed] : all) {
-    // A site that answers with its log may join again. A new server is refused in its place.
+    // `only_itself`: no new server can come under that name, so no failover has to be agreed. A
+    // site that answers with its log may join again, and a new server is refused in its place.
     const bool only_itself = !plan_.replaces || needed.handle.Site(plan_.name).ok();
     if (!needed.request.without.empty() && only_itself) continue;
     if (!IsUnattended()) {

@@ -100,6 +100,8 @@ bool RunsHere(const std::optional<common::TargetStateReport>& rows,
               const std::optional<common::TargetStateReport>& files) {
   if (!rows) return files && common::IsLive(files->state);
   if (!files || common::IsLive(files->state)) return common::IsLive(rows->state);
+  // The folder here is not live. That is in order only if another machine records the files: no
+  // agent here is set up for them, and no takeover is moving them here.
   return rows->state == common::TargetState::kContinues && !files->has_agent &&
          files->move == common::MoveSign::kNone;
 }

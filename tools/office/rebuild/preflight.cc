@@ -47,6 +47,8 @@ bool IsOfPostgres(const std::string& database) {
   return database == "postgres" || database.starts_with("template");
 }
 
+// Judges the database that has the wanted name already. kEarlier: the takeover renames it. kInUse
+// and kForeign stop the takeover (JudgeOccupant in agenda.cc).
 Status FindDatabaseOccupant(history::LogReader* log, const TakeoverSetting& setting,
                             Preflight* preflight) {
   const TargetServer& server = *preflight->server;
@@ -330,6 +332,7 @@ void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, Wri
 // What is typed with a hint must reach the same server, log and files. A password is not shown.
 void SurveyCommands(const TakeoverSetting& setting, TakeoverFacts* facts) {
   const common::TakeoverOptions& options = setting.options;
+  // `again` repeats this command, and `real` is the takeover without the options of a trial.
   common::TakeoverOptions& again = facts->again = setting.typed;
   again.to = options.to;
   if (setting.handle.options().log != setting.config.options.log) again.log = setting.handle.log();

@@ -34,8 +34,11 @@ std::optional<std::string> AfterRole(const std::string& sql, const std::string& 
 std::string RewrittenFor(const std::string& role, const restore::SchemaObject& object,
                          const RolePlan& plan) {
   if (const auto setting = AfterRole(object.sql, "ALTER ROLE ", role, " SET ")) {
-    // The rest is one setting of the list, or MakeObjects refuses it.
+    // The text after SET is the log's. It must be one statement, which ends with ";\n". MakeObjects
+    // runs it only if CheckSchemaSql finds the setting in postgres::kCapturedSettings.
     const bool is_one = setting->find(';') + 2 == setting->size();
+    // A role that was here before gets the setting only in the new database. MakeObjects replaces
+    // the placeholder `current` by the name of the database to which it is connected.
     const char* const set = plan.shared.contains(role) ? " IN DATABASE current SET " : " SET ";
     return is_one ? "ALTER ROLE " + QuoteIdent(role) + set + *setting : "";
   }
@@ -106,6 +109,7 @@ Result<RolePlan> PlanRoles(const history::CapturedDatabase& captured,
   if (plan.application.empty()) plan.application = plan.owner;
   for (const restore::SchemaObject& object : schema.roles) {
     for (const std::string& role : plan.usable) {
+      // The schema names a setting "ROLE SETTING", and a membership "GROUP TO MEMBER".
       if (!object.name.starts_with(role + " ")) continue;
       std::string sql = RewrittenFor(role, object, plan);
       auto& list = plan.shared.contains(role) ? plan.settings : plan.statements;

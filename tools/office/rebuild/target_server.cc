@@ -199,6 +199,8 @@ Result<TargetServer::AgentLogin> TargetServer::LogInAgent(const std::string& dat
                         {role, dsn.status().what()})};
 }
 
+// Membership in a built-in role counts as a special right, except in those that only show
+// statistics and settings, and in pg_database_owner.
 Result<LocalRoles> TargetServer::Roles() const {
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,

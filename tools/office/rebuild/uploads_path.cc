@@ -36,6 +36,7 @@ OfficePath InspectOfficePath(const TakeoverSetting& setting, const restore::File
     return OfficePath::kMissing;
   if (!std::filesystem::is_directory(dir, error)) return OfficePath::kUnusable;
   if (HasVisibleFile(dir)) return OfficePath::kHasFiles;
+  // Compared with an empty log, each file is `other`. Only hidden ones can be left here.
   const Result<DirectoryState> state = InspectDirectory({}, {}, dir);
   if (!state.ok()) return OfficePath::kUnusable;
   if (!state->other.empty()) return OfficePath::kHasHiddenFiles;

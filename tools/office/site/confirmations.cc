@@ -45,6 +45,7 @@ Obstacle ObstacleOfVerdict(RevocationVerdict verdict) {
   return {"refused", Msg("the node there has refused the entry")};
 }
 
+// Whether the peer has a version from 0.0.x to 0.7.x. These cannot revoke a name up to a time.
 bool KnowsOnlySerials(const v1::RevocationsAtPeer& peer) {
   const std::string& version = peer.release().version();
   return version.starts_with("0.") && version.size() > 3 && version[3] == '.' && version[2] < '8';
@@ -85,7 +86,9 @@ bool KnowsIssuers(const v1::RevocationsAtPeer& peer) {
   return !peer.verdicts().empty() || peer.release().newest_protocol() >= kRevocationsProtocol;
 }
 
-// Without the issuers, these commands work in 0.8.0 too.
+// A revocation names a serial number, or all certificates of a name that were issued up to a time.
+// So of one name and issuer, the latest time covers the others. Without the issuers, these commands
+// work in 0.8.0 too.
 std::vector<std::string> CommandsToRevoke(const std::vector<Revocation>& revocations,
                                           const std::string& institution, bool with_issuers) {
   std::vector<std::string> commands;

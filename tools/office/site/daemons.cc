@@ -62,8 +62,8 @@ Result<UnitFacts> ReadUnitFacts(const std::string& unit) {
   return facts;
 }
 
-// The state follows the program's name, which is in parentheses. A process that has just ended has
-// none.
+// In /proc/PID/stat, the state follows the program's name, which is in parentheses. T means stopped
+// by a signal. A process that has just ended has no such file.
 Status CheckNotStopped(const std::string& program, int process) {
   const std::string id = std::to_string(process);
   const std::string stat = FirstLineOf("/proc/" + id + "/stat");

@@ -12,7 +12,9 @@
 namespace kembar::office {
 namespace {
 
-// An alarm of the whole node has a line of its own. It makes no log look worse, but none is safe.
+// Gives the row the reason why its log is not safe, unless it has a critical alarm. Missing
+// evidence (IsGap) is preferred, because no alarm tells of it. An alarm of the whole node has a row
+// of its own: it makes no log look worse, but none is safe.
 void AddHubVerdict(HubLog* log) {
   log->verdict = common::VerdictAtNode(*log->node, log->status->log());
   const auto is_own = [](const Alarm& reason) { return IsGap(reason.condition); };

@@ -71,7 +71,8 @@ std::string InstalledCluster::Postmaster() const {
   return std::filesystem::equivalent("/proc/" + pid + "/cwd", data_dir, error) ? pid : "";
 }
 
-// An upgrade may leave an older cluster with the same port.
+// An upgrade may leave an older cluster with the same port. Each checkpoint writes pg_control, so
+// the newest such file shows the cluster that has run last.
 std::optional<InstalledCluster> ClusterAtPlace(const std::string& place) {
   if (!RemoteHostOf(place).empty()) return std::nullopt;
   std::vector<InstalledCluster> clusters = InstalledClusters();

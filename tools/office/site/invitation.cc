@@ -20,10 +20,13 @@ Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const InviteRe
     return Status(Code::kInvalid, Msg("{} is this site", {invited.name}),
                   Msg("name the site that is to join"));
   }
+  // The plan if a log here has a site of this name. --office says that no replacement is meant, so
+  // then only that site itself, with its old keys, may come again.
   Invitation known{invited.office ? v1::Welcome::KIND_KNOWN_SITE : v1::Welcome::KIND_REPLACEMENT,
                    invited.name,
                    {},
                    !invited.office};
+  // The logs that a new mirror could get: the one of --log, or else those that this site leads.
   std::vector<std::string> offered;
   for (const v1::LogStatus& log : here.logs()) {
     if (!invited.log.empty() && !client::IsSame(log.log(), invited.log)) continue;
@@ -63,6 +66,9 @@ Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation p
     if (candidacy.set_up()) plan.kind = v1::Welcome::KIND_KNOWN_SITE;
     return plan;
   }
+  // An invited mirror that names a log of its own becomes an office instead. It then does not get
+  // the log of the plan, and this site mirrors its log. The check below ensures that this is no log
+  // that is held here, so it gets no existing data.
   if (plan.kind == v1::Welcome::KIND_FURTHER_SITE && candidacy.new_log().empty()) return plan;
   // A new server would begin an empty log here. An office that moves brings its own.
   if (!plan.held_at.empty() && !candidacy.set_up()) {
@@ -114,6 +120,9 @@ bool HasNoData(const v1::LogStatus& log) {
   const v1::PackageTotals& count = log.packages();
   const uint64_t packages =
       count.complete() + count.incomplete() + count.at_risk() + count.unproven() + count.arriving();
+  // A node that has examined the log lists at least itself in `sites`. Without that, the 0 in
+  // `last_record_us` would mean "not known" instead of "no record has data".
+  // The node sets it only in a log without a capture, so captured data shows only in `packages`.
   return !log.proof().sites().empty() && log.proof().last_record_us() == 0 && packages == 0;
 }
 
@@ -136,6 +145,8 @@ Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered
                     const JoinResult& joined) {
   const v1::LogStatus* const held = HeldLog(here, joined.log);
   const bool office = joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
+  // An office shares only a log that it has offered. Otherwise the log must be new here, or have
+  // the inviting site already.
   const bool fits =
       office ? std::ranges::count(offered.logs(), joined.log) != 0
              : held == nullptr || std::ranges::count(SitesOf(*held), joined.site.name()) != 0;

@@ -27,6 +27,8 @@ struct Invitation {
   std::string name;
   // The first is told to the other site. An office that has not chosen one gets its own name.
   std::vector<std::string> logs = {};
+  // With `replaces`, a server with new keys may get the name and the rights of a known site.
+  // InspectNewcomer (site_identity.h) still refuses it while that site is heard.
   bool replaces = false;     // a new server may take the place of a lost one of this name
   std::string held_at = {};  // another node of this hub that holds an office of this name
 };

@@ -238,12 +238,16 @@ Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, cl
 Result<JoinResult> JoinSite(const std::string& address, JoinGuest* guest) {
   const std::string key = KeyOf(guest->code);
   const Result<JoinResult> offered = AskHost(address, key, *guest, /*binding=*/false);
+  // kDenied may come from an older host, which knows no question (see ProofOfGuest). A code that is
+  // really wrong fails again below.
   if (offered.status().code() != Code::kDenied) {
     RETURN_IF_ERROR(offered.status());
     RETURN_IF_ERROR(guest->agree(*offered));
   }
   Result<JoinResult> joined = AskHost(address, key, *guest, /*binding=*/true);
   const Code code = joined.status().code();
+  // Only these three are clear refusals. After any other error, the host may have admitted this
+  // site, and its answer was lost.
   guest->may_be_trusted =
       code != Code::kDenied && code != Code::kPrecondition && code != Code::kExists;
   if (joined.ok()) RETURN_IF_ERROR(guest->agree(*joined));

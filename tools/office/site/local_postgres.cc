@@ -162,6 +162,8 @@ Result<std::string> NoteOfPlan(postgres::Connection* connection, const PostgresF
                              "EXISTS (SELECT FROM pg_publication WHERE pubname = 'kembar')"));
   const bool had_agent =
       objects || std::ranges::any_of(slots, [](const auto& one) { return IsOwn(one, {}); });
+  // A role that exists counts as found (the office's own) only if nothing shows an earlier run of
+  // Kembar: no note, slot, schema or publication. `unprotect` never drops a found role.
   if (!role) {
     note.role = ProtectNote::Role::kMade;
   } else if (!had_agent && note == ProtectNote{.own_comment = note.own_comment}) {
@@ -186,6 +188,8 @@ Result<std::string> NoteOfPlan(postgres::Connection* connection, const PostgresF
     const std::optional<std::string> now =
         altered.contains(name) ? std::optional(altered.at(name)) : std::nullopt;
     const auto [noted, is_new] = note.settings.try_emplace(name);
+    // `before` stays the value from before Kembar's first change, unless somebody has changed the
+    // setting since.
     if (is_new || noted->second.value != now) noted->second.before = now;
     noted->second.value = value;
   }

@@ -189,6 +189,7 @@ ServerLogPlaces FindServerLogs(const InstalledCluster& cluster, const std::strin
     if (standard_error.starts_with('/')) {  // a collector would have made it a pipe
       places.files.push_back(standard_error);
     } else if (collector == "on" || collector.find_first_of("ty1") == 0) {
+      // PostgreSQL also takes "true", "yes", their prefixes and "1" for on.
       AddNewestLogFile(cluster, is_plain, &places);
     }
     places.in_journal = places.files.empty() && places.unparsed.empty();

@@ -33,7 +33,8 @@ Status ReplaceSample(const std::string& agent_file, client::Audience* audience) 
   ASSIGN_OR_RETURN(mapping::Mapping given, ReadMappingFile(file));
   const common::Application application = {agent.dsn, agent.documents};
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application));
-  ASSIGN_OR_RETURN(const auto findings, propose::CheckMapping(survey.get(), given, false));
+  ASSIGN_OR_RETURN(const auto findings,
+                   propose::CheckMapping(survey.get(), given, /*has_uploads=*/false));
   if (!findings.empty() || !CheckColumnNames(*survey, given).ok()) given = mapping::Mapping();
   ASSIGN_OR_RETURN(const propose::Proposal proposal, propose::ProposeMapping(survey.get(), given));
   if (!proposal.has_packages) {

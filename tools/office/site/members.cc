@@ -55,6 +55,8 @@ Result<v1::OrderResponse> CreateLog(const client::LogHandle& handle, const std::
     const Status status =
         IdentifyMember((mirror ? channels.Get(member.address) : node).get(), log, wait, &member);
     if (status.ok()) continue;
+    // IdentifyMember sets `directory` as soon as the node answers. So only a silent mirror is
+    // tolerated, and not one with a wrong name or with that log.
     if (!mirror || member.directory != 0) return status;
     // The primary records the mirror's data directory after the mirror has caught up.
     handle.audience()->Note(

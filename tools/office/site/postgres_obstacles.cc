@@ -21,6 +21,8 @@ namespace {
 // $1: the pids of Kembar's sessions. $2: the transaction that keeps its slot from releasing WAL.
 // $3: its publication. $4: its database. A prepared transaction has no pid, and pg_blocking_pids
 // calls it 0. No statement is shown, because that may hold a bid.
+// Objects with an OID below 16384 are PostgreSQL's own catalogs. A session that itself waits for a
+// lock or for a synchronous standby is left out, because it is not the cause.
 constexpr char kListBlockers[] = R"sql(
   WITH RECURSIVE s AS (
     SELECT *, concat_ws(', ', nullif(application_name, ''), usename, host(client_addr)) AS who
@@ -128,6 +130,8 @@ class ObstacleSearch {
         {"ALTER SYSTEM SET " + setting + " = " + std::to_string(postgres::Number(now) + kMore)});
   }
 
+  // Transaction IDs wrap around at an age of 2^31, about 2,147 million. The pattern matches a
+  // timeout of 1 to 999 ms; 0 switches it off.
   Status FindServerState() {
     constexpr char kQuery[] = R"sql(
       SELECT pg_is_in_recovery(), current_setting('data_directory'),
@@ -296,6 +300,8 @@ class ObstacleSearch {
     const std::string pids =
         sql::CommaList(ours, [](const postgres::Session& one) { return std::to_string(one.pid); });
     ASSIGN_OR_RETURN(const auto slot, postgres::FindSlot(connection_, own_.slot));
+    // If the agent has confirmed far more than the slot releases, an old transaction holds the slot
+    // back. The slot's catalog_xmin is taken as its ID.
     postgres::ValueView keeps_wal;
     if (slot && slot->restart != 0 && !slot->catalog_xmin.empty() &&
         slot->confirmed > slot->restart + agent_.config.retained_wal_warn_bytes)

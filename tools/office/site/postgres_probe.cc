@@ -169,6 +169,8 @@ std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
     if (!connection.ok()) continue;
     entered = true;
     std::vector<LocalFault> seen = FindObstacles(connection->get(), obstructed);
+    // The agent's own database shows everything, so no finding there ends the search. A fault
+    // without steps only says that a query has failed, so the other database is tried too.
     if (seen.empty() && database == agent->database) break;
     if (!seen.empty()) found = std::move(seen);
     if (!found.empty() && !found.front().steps.empty()) break;

@@ -28,7 +28,8 @@ Result<InitialSyncSize> MeasureCopy(const ProtectionPlan& protection) {
   InitialSyncSize amount;
   if (protection.postgres) {
     amount.rows = protection.postgres->rows;
-    // A table that was never vacuumed has no size in the statistics.
+    // A table that was never vacuumed has no size in the statistics. 100 bytes for each row is a
+    // guess, which only weights the progress display.
     amount.row_bytes = std::max(protection.postgres->bytes, 100 * amount.rows);
   }
   if (protection.recorded.documents.empty()) return amount;

@@ -43,7 +43,8 @@ Status RewriteSiteFile(const std::string& file, const std::string& text) {
   return ::geteuid() == 0 ? written : written.WithHint(Msg("type the command with sudo"));
 }
 
-// Adds an address to the key `node` of kembarctl.toml.
+// Adds an address to the key `node` of kembarctl.toml, unless the file has it already. That shows
+// when WithAddress finds something to replace.
 std::string WithSeed(std::string text, const std::string& address) {
   constexpr std::string_view kKey = "\nnode = \"";
   const size_t key = text.find(kKey);

@@ -198,6 +198,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
                    InstitutionOf((other.name().empty() ? self : other).authority()));
   std::string trusted =
       common::WithCaCertificates(self.authority(), other.authority(), institution);
+  // The other site may also bring revocations of this site's own institution.
   for (const std::string& whose : {institution, site.institution}) {
     ASSIGN_OR_RETURN(trusted, WithRevocations(trusted, other.authority(), whose, draft));
   }

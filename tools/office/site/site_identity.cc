@@ -129,6 +129,7 @@ Result<common::Occupant> InspectNewcomer(const SiteFiles& own, const v1::StatusR
     return client::IsSame(peer.first, name);
   });
   const std::string expected = is_peer ? own.peers.at(name).institution : "";
+  // `allowed`: a person has named this institution with --allow-institution.
   const bool allowed = its == order.allowed;
   const bool other_domain = !expected.empty() && its != expected && !allowed;
   const std::vector<std::string> shared = LogsOfSite(here, name);
@@ -183,7 +184,9 @@ Result<common::Occupant> InspectNewcomer(const SiteFiles& own, const v1::StatusR
                   Msg("spell one institution's domain the same at all its sites. Another "
                       "institution needs its own domain"));
   }
-  // A CA can vouch for all of its institution, so it would get the rights of other sites.
+  // A CA can vouch for all of its institution, so it would get the rights of other sites. So an
+  // unknown CA is accepted only if a person allows it, if this name is a peer of that institution
+  // already (checked above), or if the institution is new here.
   if (allowed || its == expected || is_new || std::ranges::all_of(brought, is_known))
     return occupant;
   return Status(Code::kPrecondition,

@@ -101,7 +101,8 @@ class UnprotectPlanner {
     }
   }
 
-  // Empty: nobody else needs this setting.
+  // Empty: nobody else needs this setting. If wal_level falls back to replica, only logical
+  // replication suffers. If it falls back to minimal, all slots, senders and archiving do.
   Msg WhoUses(const std::string& name) const {
     if (name == "wal_level" && !logical_slot_.empty()) return SlotUsesIt(logical_slot_);
     if (name == "wal_level" && !traces_.other_publication.empty())
@@ -128,6 +129,8 @@ class UnprotectPlanner {
       if (!traces_.altered.contains(name)) continue;
       const auto noted = traces_.note.settings.find(name);
       const bool is_noted = noted != traces_.note.settings.end();
+      // With a note, the setting is not Kembar's if it has the value from before `protect` again.
+      // Without one, only a release that kept no note (kUnknown) can have set it.
       const bool may_be_ours =
           is_noted ? noted->second.before != traces_.altered.at(name)
                    : traces_.role && traces_.note.role == ProtectNote::Role::kUnknown;
@@ -178,6 +181,7 @@ class UnprotectPlanner {
       if (note.attributes.contains(attribute))
         plan_.rights.push_back("ALTER ROLE kembar NO" + attribute);
     }
+    // Removes the note from the comment, and keeps what a person has written there.
     if (note != ProtectNote{.own_comment = note.own_comment}) {
       plan_.rights.push_back("COMMENT ON ROLE kembar IS " +
                              postgres::QuoteLiteral(note.own_comment));

@@ -102,6 +102,7 @@ std::vector<Msg> ExplainWalUse(const WalUse& wal) {
                              "it is set, and that it works."),
             {BytesMsg(wal.files.unarchived_bytes)}));
   }
+  // A heuristic: the WAL is over a quarter of the used space, and more than is still free.
   const bool fills = wal.files.bytes > std::max(wal.disk.used_bytes / 4, wal.disk.free_bytes);
   for (const WalUse::Slot& slot : wal.slots) {
     // An active slot is often behind for a moment.

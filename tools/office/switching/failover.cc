@@ -139,6 +139,8 @@ class FailoverRun {
       facts_.push_back(FactOfNode(cluster_->Ask(action.node)));
       return failover::Seen{facts_};
     }
+    // Just before the switch, each site of --without must be proven silent again. AwaitLostSites
+    // returns true if one has answered instead, and then the facts are read once more.
     // The links of the other sites are read after the wait, and that reading takes time too.
     if (is_at_switch_) cluster_->AwaitLostSites();
     LookAtNodes();

@@ -54,6 +54,8 @@ void DescribeCompleteness(const failover::NodeFact& candidate, const failover::R
   const bool assured = !AssuranceOf(request, plan.outlook).empty();
   if (!plan.outlook.proven() && !assured) return DescribeDoubts(candidate, plan, lines);
   const std::string site = SiteName(request.to);
+  // What the nodes cannot prove: that the `silent` sites have not gone on alone, and that the
+  // `disks` are no old copies. `assured`: the proof itself rests on the operator's --without.
   std::vector<std::string> silent = {plan.outlook.silent.begin(), plan.outlook.silent.end()};
   std::vector<std::string> disks = plan.unconfirmed;
   if (assured) {

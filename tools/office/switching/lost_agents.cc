@@ -23,11 +23,13 @@ class AgentTraces {
 
   // `leads`: the site that takes over is the primary one already.
   Result<bool> IsLost(const v1::SourceStatus& source, bool leads) {
+    // It has reported since the last change of the primary or the members, so it has survived that.
     if (source.last_index() >= log_status_.control_index()) return false;
     ASSIGN_OR_RETURN(const uint64_t last_sign, LastSignOf(source));
     ASSIGN_OR_RETURN(const std::vector<ControlState> epochs, EpochsSince(last_sign));
     if (leads && WasSiteLeftOutSince(epochs)) return true;
-    // After another takeover, SPSE may work at a server whose agent has not started yet.
+    // After another takeover, SPSE may work at a server whose agent has not started yet. That is
+    // ruled out if the agent has given a sign after the last order to move its source.
     ASSIGN_OR_RETURN(const uint64_t moved,
                      IndexOf(WriterItemName(source.source(), WriterItem::kMove)));
     return (leads || moved < last_sign) && WasLostWithItsSite(epochs);
@@ -96,9 +98,14 @@ bool WasLostWithItsSite(const std::vector<ControlState>& epochs) {
   const auto deposed = std::ranges::find_if(
       epochs, [&former_primary](const ControlState& one) { return one.primary != former_primary; });
   if (deposed == epochs.end()) return false;
+  // `deposed` is the first epoch with another primary. If the former one stayed a member, it was
+  // lost only if the account of that failover calls it silent or empty.
   const bool stayed = deposed->config.HasMember(former_primary);
   if (stayed && !failover::AccountMisses(deposed->known, former_primary))
     return false;  // it has handed over
+  // `directory` identifies a data directory, and so tells the old disk from a new one. If the site
+  // stayed a member, the epochs after the failover may still name its old disk, so only the newest
+  // epoch is asked.
   const Member* const then = epochs.front().config.Find(former_primary);
   const auto counts_with_that_disk = [&](const ControlState& one) {
     const Member* const member = FindNode(one.config.members, former_primary);

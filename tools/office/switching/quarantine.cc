@@ -134,6 +134,7 @@ QuarantineStanding StandingOf(const NewestInQuarantine& newest, const v1::ItemVe
   const v1::Record& record = *newest.record;
   const bool same = latest != nullptr && latest->kind() == record.kind() &&
                     latest->payload_sha256() == AsBytes(Sha256({record.payload()}));
+  // `written`: the log has got a version of this item since the histories separated.
   const bool written = latest != nullptr && latest->index() >= newest.diverged_at;
   if (written && same) return QuarantineStanding::kPresent;
   // After a move, the newer version comes from an application that never saw the record.
@@ -147,6 +148,9 @@ QuarantineStanding StandingOf(const NewestInQuarantine& newest, const v1::ItemVe
   const bool capture =
       source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
   if (!written && (!capture || log.last < newest.diverged_at)) return QuarantineStanding::kAbsent;
+  // The source has gone on without this record, so it is not appended again. It is kMissing only if
+  // it is a put of the application's own data (not of Kembar's canary or marker files) that differs
+  // from the log's version.
   const ItemName name = ParseItem(record.item());
   const bool of_office = name.kind == ItemKind::kRow
                              ? name.table.schema != "kembar"

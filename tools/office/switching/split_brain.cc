@@ -43,6 +43,7 @@ bool AcceptsRecords(const v1::LogStatus& log) {
 }
 
 bool FollowsAgain(const v1::LogStatus& log, const RepairedSite& site) {
+  // The primary's own log may end before `from_index`. Then its end is all that the site can reach.
   return PeerOfPrimary(log, site.name).durable_index() >=
          std::min(site.from_index, log.durable_index());
 }

@@ -23,6 +23,10 @@
 namespace kembar::office {
 namespace {
 
+// The "gate" is the last check before the result goes into service: the old agents record once
+// more, to show whether SPSE has worked there meanwhile. A source is "taken" when another agent
+// than the stopped one has become its writer.
+
 // The actions with which a numbered step can begin.
 constexpr std::pair<TakeoverAction, const char*> kStepOfAct[] = {
     {TakeoverAction::kSwitch, kFailoverStep},
@@ -147,6 +151,8 @@ Status TakeoverAttempt::Switch() {
 Result<std::set<std::string>> TakeoverAttempt::SkippedSources() const {
   std::set<std::string> skipped;
   if (preflight_.facts.waits) return skipped;
+  // For the newest state, only lost agents are skipped. If this command leaves a site out, these
+  // are all that have not reported since that switch. An earlier recovery point needs no agent.
   if (journal_.newest && !LeavesSiteOut()) {
     skipped = FindLostAgents(handle_, options().to);
   } else {
@@ -195,6 +201,8 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
   const TakeoverFacts& facts = preflight_.facts;
   const int64_t proven_us = request_.safe_until_us;
   ASSIGN_OR_RETURN(request_, restore::RequestAtSite(handle_, request_));
+  // The recovery point advances if the old agents were waited for. It goes back if a source is in
+  // doubt (the alarm `source-in-doubt`).
   if (facts.waits)
     journal_.safe_until_us = std::max(journal_.safe_until_us, request_.safe_until_us);
   if (!request_.doubted.empty())
@@ -210,6 +218,7 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
     RETURN_IF_ERROR(ProbeValues(log.get(), &preflight_));
   }
+  // The losses that the operator has not seen in the plan.
   restore::Losses unseen = preflight_.AllLosses();
   std::erase_if(unseen, [this](const restore::Loss& one) {
     return restore::IsCovered(one, journal_.losses);
@@ -217,6 +226,8 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
   const auto is_unplanned = [this](const Incident& one) {
     return !restore::IsOfFiles(one) || one.last_good_index < journal_.good_files;
   };
+  // The operator is asked again if a new loss needs consent or awaits a copy, if a database or a
+  // folder has appeared or vanished, or if --as-of does not cover an open incident.
   outcome->outdated =
       !restore::BlockingLosses(unseen, restore::RestoreKind::kTakeover, /*accept_loss=*/false)
            .empty() ||
@@ -272,6 +283,7 @@ Status TakeoverAttempt::AskSources(TakeoverOutcome* outcome) {
 }
 
 Status TakeoverAttempt::ResumeOldSources() const {
+  // Before a journal counts, only this attempt knows which agents it has stopped.
   for (const std::string& source : phase() == TakeoverPhase::kUnbegun ? stopped_ : journal_.awaited)
     RETURN_IF_ERROR(common::ResumeSource(handle_, source));
   return {};

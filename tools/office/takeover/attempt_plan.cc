@@ -78,6 +78,7 @@ Status TakeoverAttempt::RecallRecoveryPoint() {
   request_.good_files = journal_.good_files;
   request_.seeks_repairs = journal_.repairs.shortfall.is_null();
   request_.safe_until_us = journal_.safe_until_us;
+  // At the gate the old agents may have recorded again, so the saved index may be an earlier state.
   if (journal_.newest && !journal_.progress.at_gate) {
     request_.last = journal_.index;
   } else {
@@ -117,7 +118,9 @@ Status TakeoverAttempt::ChooseRecoveryPoint() {
   return {};
 }
 
-// The same command may be typed again after its journal was lost.
+// Whether an earlier state is wanted than this server has, so that it restores although SPSE could
+// work here. The same command may be typed again after its journal was lost: without an open
+// incident, a server that has the result of that takeover does not go back again.
 bool TakeoverAttempt::GoesBack() const {
   if (journal_.good_files != 0) {
     const restore::GoodFiles& good = preflight_.plan.files.found.good;
@@ -287,6 +290,8 @@ Msg TakeoverAttempt::CautionsText() const {
   return stop + text + DoubtsText() + choices_;
 }
 
+// Whether the consent from before the wait for the files still holds: it must cover each loss that
+// is more than a note. It is used only once.
 bool TakeoverAttempt::WasAgreed() {
   const std::optional<TakeoverJournal> agreed = std::exchange(command_->agreed, std::nullopt);
   if (!agreed || agreed->site_lost != journal_.site_lost) return false;

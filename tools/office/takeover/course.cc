@@ -66,7 +66,9 @@ std::optional<TakeoverAction> WhileRestoring(const CourseProgress& progress,
               {kCompare, progress.phase == TakeoverPhase::kRestoring}});
 }
 
-// Each attempt asks the old agents once more. Nothing: the gate is passed.
+// The "gate" is the last check whether SPSE has worked at the old site since the restore began.
+// Each attempt asks the old agents once more. New work starts another attempt that brings it, if
+// that is possible. Otherwise work or silence needs --accept-loss. Nothing: the gate is passed.
 std::optional<TakeoverAction> AtTheGate(const CourseFacts& facts) {
   using enum TakeoverAction;
   if (!facts.seen.awaits) return std::nullopt;

@@ -121,6 +121,7 @@ Msg EndText(const TakeoverJournal& journal, const restore::Losses& losses,
   // What the choice of last-good-files means is told once, unless it has grown since the plan.
   restore::Losses listed = losses;
   std::erase_if(listed, [&journal](const restore::Loss& one) {
+    // These four kinds, which last-good-files causes, are adjacent in LossKind.
     return one.kind >= restore::LossKind::kFilesLeftOut &&
            one.kind <= restore::LossKind::kUncheckedRows && restore::IsCovered(one, journal.shown);
   });

@@ -203,6 +203,8 @@ bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, Write
   return std::ranges::all_of(journal.writers, [&](const auto& stopped) {
     const auto now = writers.find(stopped.first);
     if (now == writers.end()) return false;
+    // The old writer must still be stopped, unless the gate has let it record. A new writer is this
+    // takeover's only if agent.toml is written, and it directly follows the run that was stopped.
     const WriterItems& items = now->second;
     if (!IsTaken(journal, stopped.first, items))
       return items.IsStopped() ||

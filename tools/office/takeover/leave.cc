@@ -103,6 +103,9 @@ Status RetireAgentFile(const std::string& config_dir, client::Audience* audience
 
 bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, int64_t now_us) {
   if (!items.claim || own.writer_is_ours || items.IsMoving(now_us)) return false;
+  // The "writer" is the one agent that may record the source. A hidden one that has read this very
+  // place is taken for this server's own. Any other counts if it lives, or if the source's last
+  // move has led from here to another place.
   if (own.writer_is_hidden && IsOwnInstance(items.claim->instance, own)) return false;
   return own.writer_lives ||
          (IsOwnInstance(items.claim->former, own) && !IsOwnInstance(items.claim->instance, own));
@@ -129,6 +132,8 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
     const WriterItems items = writers.contains(source) ? writers.at(source) : WriterItems();
     const WriterInstance instance = items.claim.value_or(WriterClaim()).instance;
     const bool gone = common::HasEnded(instance, self);
+    // `system` lasts for one boot, so only then does the writer's pid mean anything here. `machine`
+    // outlasts a boot, and a clone has it too.
     const bool near = instance.system == self.system && instance.pid > 0;
     OwnSourceFacts own{.machine = self.machine,
                        .place = place,

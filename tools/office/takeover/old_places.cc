@@ -46,7 +46,9 @@ class LateOwners {
   }
   bool IsFull() const { return rows_.size() >= kRowsMax; }
 
-  // A database that was set back has rows in old versions, which are not late.
+  // A database that was set back has rows in old versions, which are not late. So this drops each
+  // row that equals a version which was current between `reached` (a record that the database is
+  // known to have had) and `last` (the last one of its writer). Versions come newest first.
   Status ForgetLogged(history::LogReader* log, const Divergence& divergence) {
     if (rows_.empty() || divergence.reached >= divergence.last) return {};
     std::map<std::string, Digest> unknown;
@@ -151,7 +153,9 @@ class Examination {
     for (const auto& [stopped_at, takeover] : takeover_history_.takeovers) {
       if (places_.site.empty() && stopped_at <= divergence.last) find.site = takeover.from;
     }
-    // A database's canary tells whose copy it is. The folder beside it has the same origin.
+    // A database's canary (the row that its agent writes regularly) tells whose copy it is. The
+    // folder beside it has the same origin. It is a clone if that origin's writer still records
+    // (its records reach the end of the log), and this place is not that writer's.
     if (is_database || places_.database.source.empty()) {
       const bool origin_is_recorded =
           divergence.last == now.last &&

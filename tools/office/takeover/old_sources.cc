@@ -188,6 +188,7 @@ void LeaveBehind(const restore::Losses& losses, TakeoverJournal* journal) {
   for (const restore::Loss& loss : losses) {
     if (!restore::IsCovered(loss, journal->losses)) journal->losses.push_back(loss);
   }
+  // The log has that later work now, so the result is an earlier state of it.
   if (restore::FindLoss(losses, restore::LossKind::kStillWorks) != nullptr) {
     journal->newest = false;
     journal->later_is_suspect = true;

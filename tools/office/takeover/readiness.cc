@@ -168,6 +168,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
                                  const common::TakeoverOptions& options) {
   const int64_t start_ns = MonoNs();
   std::error_code error;
+  // --due is the unattended check. Only a site with takeover.toml was set up to take over.
   if (options.due &&
       !std::filesystem::exists(options.config_dir + "/" + common::kTakeoverFile, error)) {
     return Readiness{};
@@ -201,7 +202,8 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
   if (!open.empty()) {
     ASSIGN_OR_RETURN(agenda.warnings.emplace_back(), restore::DescribeChoices(handle, open));
   }
-  // Another place, or another user, says nothing about the takeover that this site was set up for.
+  // The result goes into the log, where it raises or ends an alarm. But another place, or another
+  // user, says nothing about the takeover that this site was set up for.
   const bool as_set_up = remembers || !common::HasRememberedKind(options);
   const bool counts = as_set_up && (!options.dsn.empty() || ::geteuid() == 0);
   const bool is_set_up = setting.config.exists || remembers;

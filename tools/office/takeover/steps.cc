@@ -75,7 +75,7 @@ Status TakeoverSteps::Accept(const restore::Losses& found) {
   restore::Losses asked = accepts ? unseen : found;
   for (restore::Loss& loss : asked) loss = restore::WithDisplayNames(loss);
   const std::vector<CheckResult> stops =
-      restore::BlockingLosses(asked, restore::RestoreKind::kTakeover, false);
+      restore::BlockingLosses(asked, restore::RestoreKind::kTakeover, /*accept_loss=*/false);
   if (stops.empty()) {
     for (const restore::Loss& loss : others) {
       if (!restore::IsCovered(loss, journal_->losses)) journal_->losses.push_back(loss);
@@ -230,7 +230,8 @@ Status TakeoverSteps::TakeWarmDirectory() {
   client::Backoff backoff;
   Status taken;
   do {
-    taken = files::TakeOver(journal_->dir, 0, client::Millis(0), true).status();
+    taken = files::TakeOver(journal_->dir, /*newest=*/0, client::Millis(0), /*accept_behind=*/true)
+                .status();
   } while (taken.code() == Code::kPrecondition && backoff.Wait(deadline));
   return taken.code() == Code::kNotFound ? Status() : taken;
 }
@@ -336,7 +337,8 @@ Status TakeoverSteps::TrustSchema() {
   RETURN_IF_ERROR(inside->Execute("BEGIN; SET LOCAL check_function_bodies = off"));
   RETURN_IF_ERROR(
       restore::MakeObjects(inside.get(), objects, [&left](const restore::RefusedPart& part) {
-        // A person or an interrupted run may have created it.
+        // A person or an interrupted run may have created it. These are PostgreSQL's codes for a
+        // duplicate object, function and table.
         if (!sql::Contains({"42710", "42723", "42P07"}, part.sqlstate)) left.push_back(part);
         return Status();
       }));
@@ -356,6 +358,7 @@ Status TakeoverSteps::Configure(TakeoverOutcome* outcome) {
   }
   if (!preflight_->plan.database) return WriteAgent();
   const TargetServer& server = *preflight_->server;
+  // `unnamed`: the restored database still has its working name.
   ASSIGN_OR_RETURN(const bool unnamed, server.Has(journal_->built));
   outcome->rows_gone = !unnamed && !has_office_name_;
   if (outcome->rows_gone)
@@ -416,6 +419,7 @@ Status TakeoverSteps::WriteAgent() {
   agent.tls = tls.ok() ? *tls : TlsFiles{"agent-spse.pem", "", setting_.options.tls.authorities};
   if (const std::optional<restore::DatabaseCopy>& database = preflight_->plan.database) {
     mapping::CarriedKeys keys = database->office.keys;
+    // 0: an older agent has written the log, and has not recorded its settings.
     if (database->office.version == 0) keys["set_replica_identity"] = "true";
     RETURN_IF_ERROR(KeepSlotName(&keys));
     ASSIGN_OR_RETURN(const TargetServer::AgentLogin login,

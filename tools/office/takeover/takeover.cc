@@ -33,6 +33,7 @@ Result<Fd> LockTakeover(const std::string& dir) {
 // Adds what the person must know of the state in which the command ends.
 Status ErrorOfTakeover(const client::LogHandle& handle, const CourseFacts& facts,
                        const Status& error) {
+  // A command begins again only after the switch, except when it has waited for its files.
   const bool has_switched =
       facts.repeated.size() > facts.repeated.count(TakeoverAction::kAwaitFiles);
   if (has_switched && error.code() == Code::kCancelled) {

@@ -101,6 +101,9 @@ Status ReadTableTraces(postgres::Connection* connection, KembarTraces* traces) {
   return {};
 }
 
+// Needs the results of ReadTableTraces. The role is in use if it has members, or if anything
+// depends on it beyond what the plan removes: its rights on the database, the publication, the
+// canary (if $3) and the schema (if $4).
 Status ReadRoleTraces(postgres::Connection* connection, KembarTraces* traces) {
   ASSIGN_OR_RETURN(
       const postgres::Rows role,
@@ -198,6 +201,7 @@ Status ChangeBetweenLocks(postgres::Connection* connection, const std::string& s
                           const client::Deadline& deadline) {
   for (client::Backoff backoff(client::Millis(200), client::Millis(2'000));;) {
     const Status changed = connection->Execute(statements);
+    // 55P03 is lock_not_available: the lock_timeout has passed.
     if (changed.ok() || connection->sqlstate() != "55P03" || !backoff.Wait(deadline))
       return changed.Prepend(Msg::Plain(statements));
   }

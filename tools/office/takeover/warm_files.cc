@@ -15,7 +15,8 @@
 namespace kembar::office {
 namespace {
 
-// The paths whose restored version is not the newest one of the new agent's source.
+// The paths whose restored version is not the newest one of the new agent's source. That agent
+// records them again, so damage in such a file would reach the log, and it is never trusted.
 Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& log,
                                                            const restore::FilesCopy& files,
                                                            bool newest) {

@@ -41,7 +41,9 @@ Status AddChangedColumns(const Version& before, const Version& after, TableChang
   return {};
 }
 
-// Counts the pairs among the deleted and the inserted rows of one change, by their fingerprints.
+// Counts the rows that one change deletes and inserts again under a new key (reinserted_rows.h).
+// Both have the same fingerprint; 0: the row cannot be paired. Equal rows must match one to one, so
+// they count only if as many were inserted as deleted.
 class PairCounter {
  public:
   void Take(size_t fingerprint, bool deleted) {
@@ -117,6 +119,9 @@ class HarmCounter {
     const size_t next = writes_.size();
     const auto [known, is_first] = rows_.try_emplace(row.item, RowWrites{next, next});
     size_t& last = known->second.last;
+    // `writes_` has one entry for each row and change. The earlier values of a row's first write
+    // are looked up by EndStretch, if the row is in `unknown_`. A deleted row has existed, so its
+    // values need no lookup (kUnread), and it waits in `open_deletions_` until TakeEnd decides.
     if (is_first) {
       writes_.push_back({.before = {.values = row.deleted ? kUnread : 0}});
       (row.deleted ? open_deletions_ : unknown_)[row.item] = row.package;
@@ -138,6 +143,8 @@ class HarmCounter {
     }
     if (std::exchange(open_from_, writes_.size()) < writes_.size())
       changes_.emplace_back(one, writes_.size());
+    // After a copy whose rows were skipped, the known values may be outdated, so a new stretch
+    // begins.
     if (!one.has_skipped_rows && rows_.size() < kRowsInMemory && writes_.size() < kWritesInMemory)
       return {};
     RETURN_IF_ERROR(EndStretch());

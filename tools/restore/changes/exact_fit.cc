@@ -17,6 +17,8 @@ ExactFit::ExactFit(restore::TableEvolution evolution) : evolution_(std::move(evo
     const auto source = [&step](const std::string& one) { return step.fit.SourceOf(one); };
     keeps_key_ = keeps_key_ && std::ranges::equal(from.key, to.key, std::equal_to(), {}, source);
     if (step.fit.ChangesNothing()) continue;
+    // A row with a value in each column shows which columns this step drops. `names_` leads from a
+    // column's first name to its name after the steps so far.
     capture::Row any{sql::PayloadColumns(from), {}};
     any.values.resize(any.columns.size(), "");
     capture::FitNotes notes;
