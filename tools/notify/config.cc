@@ -190,6 +190,8 @@ Status ReadReceivers(const ConfigFile& parsed, const std::string& file, Language
   const std::vector<ConfigSection>&mails = parsed.All("mail"), &hooks = parsed.All("webhook");
   const bool has_offices =
       std::ranges::any_of(mails, NamesLogs) || std::ranges::any_of(hooks, NamesLogs);
+  // `has_offices`: some receivers are limited to their own logs. A section with an unknown key and
+  // no `logs` is then skipped, because it would hear of all offices.
   const auto is_usable = [&](const ConfigSection& section, NotifierSection kind) {
     return !NoteUnknownKeys(section, kind, config) || !has_offices || !section.Json("logs").empty();
   };

@@ -23,7 +23,7 @@ AlarmNotice SilentNodeNotice(const client::NodeView& node, const HubNodeSeen* la
           .text = InBoth(what + ": " + node.error.what()),
           .advice = InBoth(Msg("run kembarctl doctor on that node. If its server is lost, follow "
                                "\"The hub is lost\" in docs/more/hub.md")),
-          .away_s = -1};
+          .away_s = -1};  // it may be a restart, and nobody knows since when
 }
 
 }  // namespace
@@ -45,6 +45,7 @@ std::string HubWatch::NameOf(const client::NodeView& node) const {
   return node.name.empty() && last != state_.hub_nodes.end() ? last->second.name : node.name;
 }
 
+// A seed is an address in `nodes` of notify.toml. The other nodes are learnt from the seeds.
 bool HubWatch::IsSeed(const client::NodeView& node) const {
   return std::ranges::count(config_.nodes, node.address) > 0;
 }

@@ -132,7 +132,8 @@ Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& f
   return StateFile{path.string(), ""}.Write(note);
 }
 
-// The usual name is Kembar's own, so a damaged memory there is replaced.
+// Refuses a --state that names some other file, which would be overwritten. A state file begins
+// with the key "alarms". The usual name is Kembar's own, so a damaged file there is replaced.
 Status CheckStateFile(const std::string& state) {
   using std::filesystem::path;
   if (path(state).filename() == path(NotifyOptions().state).filename()) return {};

@@ -17,6 +17,8 @@ bool MayNameAnyOffice(Condition condition) {
   return std::ranges::count(kQuoting, condition) > 0;
 }
 
+// Removes the quoted errors. The notifier itself raises "unknown" (a state cannot be asked for) and
+// "notify" (a failed delivery, or a mistake in notify.toml).
 AlarmNotice WithoutOtherOffices(AlarmNotice alarm) {
   const ConditionInfo* const info = FindCondition(alarm.id);
   if (alarm.id == "unknown") {

@@ -249,7 +249,8 @@ void RunRound(const NotifierConfig& config, Observation seen, int64_t now, Notif
 }
 
 NotifyState RunTest(const NotifierConfig& config, int64_t now) {
-  NotifyState state;  // so a report is due for everybody
+  // The test message replaces the news, but only receivers with news get a delivery.
+  NotifyState state;  // empty, so the weekly report is due for everybody
   TellReceivers(config, {}, true, now, &state);
   return state;
 }

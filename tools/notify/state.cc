@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::string_view kNotDelivered = " could not be delivered: ";
 
-// Nobody knows whether the alarms of a log have ended while its state cannot be asked for.
+// Nobody knows whether the alarms of a log have ended while its state cannot be asked for. The
+// notifier raises "unknown" and "notify" itself, so it does know. A key begins with its log.
 bool IsHidden(const std::string& key, const AlarmNotice& alarm, const Observation& seen) {
   if (alarm.id == "unknown" || alarm.id == "notify") return false;
   return seen.unknown_logs.contains("") || seen.unknown_logs.contains(key.substr(0, key.find(' ')));
@@ -70,6 +71,7 @@ void RenameAlarm(const AlarmNotice& alarm, const std::string& from, const std::s
   }
 }
 
+// A node turns an alarm into a note when a person has accepted the loss (the "gap").
 bool HasBecomeNote(const AlarmNotice& alarm, const Observation& seen) {
   return std::ranges::any_of(seen.notes, [&alarm](const LogNote& note) {
     const auto is_in_note = [&note](const auto& one) { return note.subjects.contains(one.first); };
@@ -109,6 +111,7 @@ class NewsFinder {
   }
 
   News Run() const {
+    // The second test is for a clock that was set back.
     News news{.weekly = now_ - receiver_.weekly >= kWeekS || receiver_.weekly - now_ >= kWeekS};
     for (const auto& [log, alarms] : logs_) {
       std::vector<const Entry*> due;
@@ -183,6 +186,7 @@ class NewsFinder {
     const AlarmNotice& alarm = *one.alarm;
     const int64_t age = now_ - alarm.first;
     const int64_t away_s = alarm.away_s.value_or(-1);
+    // The site may only be restarting. If each run finds it so, it is reported after all.
     if (away_s >= 0 && away_s < kRestartS && age < kRestartsAgainS) return false;
     if (alarm.severity == "critical") return !IsYoungTakeover(one);
     if (one.subjects.empty()) return age >= kWarningAfterS;

@@ -95,6 +95,7 @@ void AddUnknownLog(const std::string& log, const Status& why, Observation* seen)
 int64_t AwaySeconds(const common::LogView& view) {
   int64_t away_s = view.nodes.empty() ? -1 : 0;
   for (const common::NodeRow& row : view.nodes) {
+    // `counts`: it is a member, and not left out.
     if (!row.counts && row.role != common::NodeRole::kPrimary) continue;
     if (!row.contact_ms_ago) return -1;
     away_s = std::max(
@@ -142,6 +143,7 @@ void AddAlarmRow(const common::LogView& view, const common::AlarmRow& row,
     if (row.alarm->Has(trait::kOfRestart)) notice.away_s = AwaySeconds(view);
   }
   AlarmNotice& kept = seen->alarms[key];
+  // The text of the one with more subjects stays, and it gets the subjects of both.
   if (kept.subjects.size() <= notice.subjects.size()) std::swap(kept, notice);
   kept.subjects.merge(notice.subjects);
   std::vector<std::string> subjects;
@@ -249,6 +251,8 @@ Observation PollLogs(const NotifierConfig& config, const NotifyState& state,
   if (config.logs.empty()) {
     const std::set<std::string> own = hub.OwnLogs();
     logs.insert(own.begin(), own.end());
+    // To watch nothing is an alarm, except at a node of a hub that has no office yet. The empty
+    // name stands for all logs.
     if (own.empty() && (!asked.ok() || !hub.HasOtherNodes())) logs = {""};
   }
   common::AlarmThresholds limits;

@@ -68,8 +68,9 @@ struct ProposalReport {
   }
 };
 
-// The command only prints, and scripts name examples. So where nobody can be asked, the example
-// counts, unless it leaves the packages without any file.
+// Chooses between the proposals with and without --example. The command only prints, and scripts
+// name examples. So where nobody can be asked, the example counts, unless no package gets a file
+// (`with == 0`), not even by a doubtful rule (then the text has the line kDoubtfulFiles).
 Result<propose::Proposal> ChooseProposal(const Context& context, ComparedProposal compared) {
   const ExampleEffect& effect = compared.effect;
   if (!effect.LosesFiles()) return std::move(compared.with);
@@ -174,6 +175,8 @@ Result<MappingCheckReport> RunMappingCheck(Context* context, const MappingOption
   const bool has_uploads = !application.dir.empty();
   ASSIGN_OR_RETURN(office::MappingFindings found,
                    office::FindingsOfMapping(survey.get(), mapping, has_uploads));
+  // The gap is the files to which rows of packages lead, but which no rule assigns. `gap.text` is
+  // the mapping with the missing rules as doubtful ones: comments that a yes puts in force.
   const propose::MappingGap& gap = found.gap;
   if (!found.HasFault() && context->terminal.CanAsk()) {
     if (!gap.files.empty()) Note(Msg("warning: {}", {gap.ToMsg()}));

@@ -91,6 +91,7 @@ Result<office::RecordedSources> AskWhatToRecord(const Questions& questions,
     return {};
   };
   std::string proposal;
+  // The last one that exists wins.
   for (const char* folder : {"/home/file_prod", office::kUsualUploads, before.documents.c_str()}) {
     std::error_code error;
     if (std::filesystem::is_directory(folder, error)) proposal = folder;
@@ -109,6 +110,8 @@ Status ChooseRecorded(const client::LogHandle& handle, const Questions& question
   if (std::error_code error; std::filesystem::exists(common::AgentFilePath(), error)) {
     ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(common::AgentFilePath()));
     const std::optional<office::RecordedSources> unedited = office::RecordedIfUnedited(file);
+    // The sources may be chosen again only if Kembar has written them and no agent has used them: a
+    // source that has written to the log must keep its name.
     bool keep = !unedited || office::DaemonRuns("kembar-agent", common::AgentFilePath());
     if (!keep) {
       // The file says whose it is. --log may name the empty log of another office.

@@ -25,10 +25,13 @@ Result<common::SourceWriter> FindSourceWriter(Context* context, const std::strin
   for (const v1::Alarm& alarm : node->status.alarms()) {
     const bool waits = alarm.id() == InfoOf(Condition::kWriterRefused).id &&
                        alarm.log() == context->handle.log() && alarm.source() == source;
+    // The values are the refused agent's host, and the name of what it reads.
     if (waits && alarm.values_size() == 2) {
       waiting->push_back(alarm.values(0) + " (" + alarm.values(1) + ")");
     }
   }
+  // Without a claim, the id is empty. A capture's source still exists if it has ever appended,
+  // which gives it a position.
   if (!writer.id.empty()) return writer;
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->handle.Follower());
   ASSIGN_OR_RETURN(const auto last,

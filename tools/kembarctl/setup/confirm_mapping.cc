@@ -105,6 +105,7 @@ Result<std::optional<MappingVerdict>> OfferExample(const Terminal& terminal,
   if (answer.verdict != MappingVerdict::kSame) {
     ASSIGN_OR_RETURN(const ExampleEffect effect, MeasureExample(survey, now.text(), text));
     if (effect.LosesFiles()) Note(effect.ToMsg());
+    // If the question about the packages was asked, it has warned of this and got no yes.
     if (effect.LosesFiles() && (answer.asked || !AgreesToFewerFiles(terminal))) {
       Note(Msg("The example is not used."));
       return std::optional<MappingVerdict>();
@@ -140,6 +141,7 @@ Result<MappingVerdict> AskExampleAndPackages(const Terminal& terminal, propose::
   if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
     RETURN_IF_ERROR(ReplaceMapping(file, text));
   const std::string typed = answer.typed.value_or("");
+  // Yes, no and later have neither a blank nor a digit, so this is a title or a code.
   const bool is_example =
       reply != ExampleReply::kNamed && typed.find_first_of(" 0123456789") != std::string::npos;
   if (is_example) terminal.PutBack(typed);
@@ -206,6 +208,8 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   if (word == "no" || word == "tidak") answer.verdict = MappingVerdict::kDifferent;
   if (word != "yes" && word != "ya") return answer;
   answer.verdict = MappingVerdict::kSame;
+  // A yes changes the text only if it puts rules in force, or if the line kDoubtfulFiles, which
+  // keeps all packages from being complete, can be checked again.
   if (!adds && (!trusting.ok() || mapping.text().find(kDoubtfulFiles) == std::string::npos))
     return answer;
   ASSIGN_OR_RETURN(answer.text, propose::MarkDoubtfulFiles(survey, confirmed));

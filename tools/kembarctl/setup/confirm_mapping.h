@@ -29,6 +29,7 @@ struct MappingAnswer {
 // Three of these packages with their files, in the reader's language.
 std::string ExamplesText(std::vector<propose::PreviewPackage> packages);
 
+// A "doubtful" rule is one that chance may explain. The mapping has it only as a comment.
 // It asks only at a terminal, and never with --yes. The packages have the files of doubtful rules
 // too. Only the doubtful rules that lead to the files shown can be confirmed. One of the
 // packages `first` is shown first. No answer within `wait` means later. If an example has led to

@@ -15,7 +15,9 @@
 namespace kembar::ctl {
 namespace {
 
-// What a check has looked at. A fault that does not block is no finding of a probe.
+// Gives a failed check its layer of dependency, which orders the next steps, and its source.
+// `facts.places` is keyed by source name, so `lower_bound` finds the first of that kind. A check
+// that does not block would not stop the work in an emergency, so it counts only as upkeep.
 LocalFault FaultOfCheck(const CheckResult& check, const SituationFacts& facts) {
   if (!check.blocks) return {check.result, Layer::kUpkeep};
   if (check.program != "kembar-agent") return {check.result, Layer::kNode};

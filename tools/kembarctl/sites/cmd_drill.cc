@@ -145,6 +145,7 @@ Result<int64_t> EarliestRecoveryPoint(client::Cluster* cluster, const client::No
 }
 
 // Returns the mirror with the newest data, or an empty row if that is not known of any mirror.
+// `counts`: the site is a member, and not left out.
 common::NodeRow BestOther(const common::LogView& view) {
   common::NodeRow best;
   for (const common::NodeRow& row : view.nodes) {
@@ -194,6 +195,7 @@ Result<RecoveryWindow> RecoveryOf(client::Cluster* cluster, const std::string& l
                         .drill = last};
   const int64_t unprotected_ms = std::max<int64_t>(WallUs() - window.to_us, 0) / 1'000;
   if (window.to_us != 0) window.unprotected_s = static_cast<double>(unprotected_ms) / 1000;
+  // A drill that has restored nothing (`as_of` is 0), or only a sample, says nothing of the time.
   if (last.as_of != 0 && last.kind != DrillKind::kSample) window.restore_s = last.seconds;
   return window;
 }

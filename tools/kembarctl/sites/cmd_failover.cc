@@ -118,7 +118,7 @@ void PrintAccount(client::Cluster* cluster, const std::string& log, const client
                   const client::NodeView& primary) {
   const v1::LogStatus& own = *node.Log(log);
   const v1::LogStatus& theirs = *primary.Log(log);
-  const uint64_t from = own.hard().alarm_index();
+  const uint64_t from = own.hard().alarm_index();  // the first record that differs; 0: not known
   const std::string site = SiteName(node.name);
   Note(Msg("repair of log {} at {}", {log, site}));
   Note(Msg("  Its alarm: {}", {Msg::Finished(own.hard().alarm())}));

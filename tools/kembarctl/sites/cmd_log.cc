@@ -35,6 +35,8 @@ Status Apply(const ConfigOptions& options, Config* config) {
   if (options.solo_after_s > 0) {
     config->solo_after_ms = static_cast<uint32_t>(options.solo_after_s * 1000);
   }
+  // `left_out` are the sites that belong to the log, but whose acknowledgements do not count. One
+  // of all these nodes is the primary.
   const size_t nodes = config->members.size() + config->left_out.size();
   if (config->sync_mirrors < nodes) return Status::Ok();
   return {Code::kInvalid, Msg("the log has {} {mirror|mirrors}; --sync-mirrors {} is too many",

@@ -18,7 +18,8 @@ namespace {
 // Without --top, the text fits on a screen. JSON and the list of a hub's logs have more entries.
 constexpr uint64_t kSpaceTopOfText = 2, kSpaceTop = 10;
 
-// The size of the log is measured every few seconds, and that of its chunks is always new.
+// `stored_bytes` includes `chunk_bytes`. But it is measured only every few seconds, while
+// `chunk_bytes` is always current, so the part may exceed the whole.
 uint64_t BytesOfLog(const v1::LogStatus& log) {
   return std::max(log.stored_bytes(), log.chunk_bytes());
 }
@@ -60,6 +61,7 @@ SpaceAtSite SpaceOfNode(const client::NodeView& node, const std::string& log,
   uint64_t used = 0, explained = site.wal.value_or(0);
   for (const v1::LogStatus& one : node.status.logs()) {
     if (log.empty() || one.log() == log) used += BytesOfLog(one);
+    // Chunks in a bucket do not count as use of the node's disk.
     explained += BytesOfLog(one) - (disk.has_bucket() ? one.chunk_bytes() : 0);
   }
   if (node.reachable) site.used = used;

@@ -204,6 +204,7 @@ Status ExplainNothingEnded(const client::NodeView& view, const std::string& log,
     return {Code::kNotFound, Msg("no alarm has the id {}", {id}),
             Msg("this shows the ids: kembarctl --output json status")};
   }
+  // `status` works these out itself, so they may be shown although the node's list lacks them.
   if (row->Has(trait::kEvidence | trait::kOfKembarctl)) {
     return {Code::kPrecondition,
             Msg("the alarm {} cannot be accepted: it ends with its cause", {id}),
@@ -258,6 +259,9 @@ struct AcknowledgedAlarms {
   }
 };
 
+// A gap, which is a known loss of data, is accepted by a record with a reason, and only with --id.
+// An alarm whose key begins with kSignedAlarmKeys is acknowledged by a call to its node, and one
+// with any other key by a record. The rest have no key, and end only with their cause.
 Result<AcknowledgedAlarms> RunAcknowledge(Context* context, const AcknowledgeOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* found, context->handle.Site(options.node));
   const client::NodeView view = *found;

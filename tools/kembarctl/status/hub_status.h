@@ -8,6 +8,8 @@
 
 namespace kembar::ctl {
 
+// The logs are sorted, the worst first. A row without a log is about a whole node. It `repeats` if
+// the rows of its logs have its alarm too, and then only the JSON of `hub status` has it.
 // In both, the handle keeps alive the nodes that the logs point to.
 struct HubOverview {
   client::LogHandle handle;

@@ -25,11 +25,15 @@ bool ViewHasAlarm(const common::LogView& view, Condition condition) {
   });
 }
 
-// A reader would wait for the index, and a log without captures has no rows that pass files.
+// The account (RecoveryAccount) has the recovery point, and the files that rows need but lack.
+// Reading it would wait for an index that is being built, and a log without captures has no such
+// rows.
 bool CanHaveAccount(const common::LogView& view) {
   return !ViewHasAlarm(view, Condition::kIndexBuilding) && !view.captures.empty();
 }
 
+// Whether the loss of the old server may still show after a takeover: fewer than two sites are
+// members (`counts`), or packages are incomplete.
 bool MayMissOldServer(const common::LogView& view) {
   const bool alone = std::ranges::count(view.nodes, true, &common::NodeRow::counts) < 2;
   return alone || ViewHasAlarm(view, Condition::kPackagesIncomplete);

@@ -125,9 +125,12 @@ std::string AlarmOf(const common::AlarmRow& row, const common::LogView& view) {
   return Printable(everywhere ? text : Say(InSites(row.nodes)) + ": " + text);
 }
 
+// A situation is one cause, with the alarms that it explains, the worst first.
 Summary Explain(const common::LogView& view, const Situation& situation) {
   using enum Situation::Kind;
   const common::AlarmRow& worst = view.alarms[situation.alarms.front()];
+  // Not null for kPrimaryAway and kMirrorAway: situation_sites.cc makes these only for one of the
+  // sites in `view.nodes`.
   const common::NodeRow* const site = FindRow(view, situation.site);
   const common::NodeRow* const mirror = common::BestMirror(view);
   if (situation.cause == Condition::kSecondPrimary)
@@ -302,6 +305,8 @@ const common::NodeRow* CountingSite(const common::LogView& view) {
   const common::NodeRow* const mirror = common::BestMirror(view);
   if (primary == nullptr || !primary->packages) return mirror;
   if (mirror == nullptr || !mirror->packages || !view.verdict.safe) return primary;
+  // If one mirror suffices and this one is a member (`counts`), what it holds is safe. Its count is
+  // taken only if it differs in nothing but the primary's packages at risk, which it has whole.
   const bool speaks_for_both = view.config.sync_mirrors() <= 1 && mirror->counts &&
                                mirror->commit_index == primary->commit_index;
   const v1::PackageTotals &first = *primary->packages, &second = *mirror->packages;
@@ -457,6 +462,7 @@ std::string Figures(const common::LogView& view, const common::AlarmThresholds& 
   for (const common::NodeRow& row : view.nodes) {
     answering += row.reachable ? 1 : 0;
     quarantines += row.quarantines;
+    // Only mirrors have a lag: the members (`counts`), and those that are left out.
     if (row.name == view.primary || (!row.counts && row.role != common::NodeRole::kLeftOut))
       continue;
     text += fmt::format(

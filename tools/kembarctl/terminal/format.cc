@@ -134,6 +134,7 @@ size_t AlignedWidth(const std::vector<Cells>& rows, const std::vector<std::strin
   size_t available = SIZE_MAX, width = 0;
   for (size_t r = 0; r < rows.size() && c > 0; ++r) {
     const size_t rest = WidthOfRest(rows[r], c + 1), others = DisplayWidth(lines[r]) + rest;
+    // Padding moves only the cells behind it, so a row that ends here sets no limit.
     if (rest > 0 && others + DisplayWidth(rows[r][c]) <= width_max)
       available = std::min(available, width_max - others);
   }

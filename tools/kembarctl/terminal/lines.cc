@@ -72,6 +72,7 @@ ValueIndexes IndexesIn(std::string_view english) {
   return indexes;
 }
 
+// `columns` has the form "HEADER {name} | HEADER {name:format}".
 std::string RowsAsTable(const std::vector<LineValues>& list, const ValueIndexes& indexes,
                         const std::string& columns, bool with_extra, size_t width) {
   std::vector<Cells> rows(list.size() + 1);  // the first one has the headers

@@ -81,6 +81,8 @@ class DrillRun {
     if (prepared) CheckLimits(/*with_time=*/stopped.ok());
     if (!prepared) drill_.as_of = 0;  // nothing was restored
     if (status.ok()) return drill_;
+    // kFailed says that the copy is bad or too slow to restore. kImpossible says only that the
+    // drill could not run. The watchdog gives kTimeout for the time limit.
     const bool failed = drill_.result == DrillResult::kFailed || stopped.code() == Code::kTimeout ||
                         (prepared && !IsInconclusive(status));
     drill_.result = failed ? DrillResult::kFailed : DrillResult::kImpossible;
@@ -172,7 +174,10 @@ class DrillRun {
     drill_.troubles.push_back(Msg("and {} more", {troubles_ - kTroublesMax}).English());
   }
 
-  // Steps back if the agent is still reading the tables of a migration.
+  // Plans the restore. After a migration, the log has only a part of a table until the agent has
+  // read it again. `half` is that loss, and `instead` an earlier recovery point without it. Unknown
+  // values older than kRereadingMaxUs are a fault and no migration, so the drill does not step back
+  // for them. Nor does it if there is a gap.
   Status Plan() {
     ASSIGN_OR_RETURN(restore::PlanRequest request, restore::RequestAtSite(handle_, {}));
     ASSIGN_OR_RETURN(plan_, restore::MakePlan(handle_, request));
@@ -193,6 +198,7 @@ class DrillRun {
     handle_.audience()->Note(restore::PlanText(
         plan_.notes,
         restore::NonBlockingLosses(plan_.losses, restore::RestoreKind::kDrill, false)));
+    // A loss with the policy kWait means that the drill cannot run. A gap still makes it fail.
     for (const restore::Loss& loss : plan_.losses) {
       if (restore::PolicyOf(loss.kind, restore::RestoreKind::kDrill) != restore::LossPolicy::kWait)
         continue;

@@ -107,6 +107,8 @@ class RehearsalRun {
       state_.database = facts().database->name;
       ASSIGN_OR_RETURN(state_.system, SystemIdentifierOf(server()));
       ASSIGN_OR_RETURN(state_.earlier_oid, OidOfDatabase(server(), state_.database));
+      // This and `dir_is_default` allow no removal. They only let a dry run during the rehearsal
+      // judge the server as a takeover would find it afterwards (PreflightBehindRehearsal).
       state_.earlier_needs_consent = setting_.options.set_aside == state_.database;
     }
     if (facts().directory) {
@@ -123,6 +125,7 @@ class RehearsalRun {
     ASSIGN_OR_RETURN(const FileSystemSpace disk, MeasureDisk(dir));
     ASSIGN_OR_RETURN(const client::NodeView* const node, handle_.Site(drill_.site));
     const std::string& of_node = node->status.disk().id();
+    // The reserve is needed only on the node's disk. A disk without an id may be that one.
     const bool shared = of_node.empty() || disk.id.empty() || of_node == disk.id;
     return CheckDrillSpace(
         dir, {disk.free_bytes, disk.free_inodes}, needed,
@@ -189,6 +192,8 @@ class RehearsalRun {
     client::Fetcher fetcher(handle_.log(), {files.found.node});
     ASSIGN_OR_RETURN(const auto troubles, FillDirectory(&fetcher, files, arrangement, dir,
                                                         /*sync=*/true, handle_.audience()));
+    // The cleanup deletes a restored file unread if its ctime is before `filled_us`, and otherwise
+    // only if its hash is unchanged. The margin keeps a later edit from getting such a ctime.
     constexpr int64_t kCoarsestTimeUs = 2'000'000;  // of a file system
     state_.filled_us = WallUs() - kCoarsestTimeUs;
     RETURN_IF_ERROR(Examine({.dir = dir,
@@ -254,6 +259,7 @@ class RehearsalRun {
 
 Result<RehearsalOutcome> Rehearse(const client::LogHandle& handle,
                                   const common::TakeoverOptions& options, const AskPeople& ask) {
+  // --due means: only if this site was set up to take over, which takeover.toml shows.
   if (std::error_code error;
       options.due &&
       !std::filesystem::exists(options.config_dir + "/" + common::kTakeoverFile, error))
@@ -261,6 +267,7 @@ Result<RehearsalOutcome> Rehearse(const client::LogHandle& handle,
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(handle, options));
   ::umask(022);  // as in a takeover
   ASSIGN_OR_RETURN(const Fd lock, LockRehearsal(setting.options.config_dir));
+  // With the lock held, any state that is left is that of a rehearsal that no longer runs.
   RETURN_IF_ERROR(RehearsalRun::EndAndReport(setting, /*killed=*/true));
   ASSIGN_OR_RETURN(RehearsalPlan plan, PlanRehearsal(setting));
   if (options.remember) RETURN_IF_ERROR(RememberOptions(setting));

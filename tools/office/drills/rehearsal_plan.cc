@@ -26,6 +26,7 @@ Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Preflight& pre
   if (!preflight.facts.database) return false;
   const std::string& chosen = preflight.facts.database->name;
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(setting.handle));
+  // `place.second` is the name under which the database was last recorded.
   for (const std::string& name : std::set{chosen, preflight.place.second}) {
     ASSIGN_OR_RETURN(const common::TargetInspection inspection,
                      preflight.server->Inspect(log.get(), name));
@@ -166,6 +167,7 @@ Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
   plan.losses = plan.preflight.AllLosses();
   const TakeoverAgenda judged = JudgeForRehearsal(plan.preflight.facts, plan.losses);
   const auto blocking = std::ranges::find_if(judged.lacks, &CheckResult::blocks);
+  // A single lack that blocks is not printed here, because it becomes the error.
   if (blocking == judged.lacks.end() || judged.lacks.size() > 1)
     handle.audience()->Note(LacksText(judged.lacks));
   if (blocking != judged.lacks.end())

@@ -65,6 +65,7 @@ TakeoverTime ExpectTakeoverTime(const DrillRecords& drill_records, const Takeove
                         {time, when})
                   : Msg("The takeover will take about {}, like the drill of {}.", {time, when});
   const uint64_t files = facts.directory ? facts.directory->files : 0;
+  // They have grown by more than a quarter, which is only a heuristic.
   if (files - files / 5 > drill.files) {
     text += " " + Msg("Expect more time, because the number of files has grown from {} to {}.",
                       {CountMsg(drill.files), CountMsg(files)});

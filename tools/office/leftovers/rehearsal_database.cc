@@ -79,6 +79,7 @@ Result<bool> RemoveRehearsed(const TargetServer& server, const RehearsalState& s
       return true;
     }
     if (!half_dropped) RETURN_IF_ERROR(CloseDatabase(server, name, notes));
+    // One that never got SPSE's name has no work of people, so it is not kept.
     if (!keep || name == built || half_dropped) {
       RETURN_IF_ERROR(server.admin()->Execute("DROP DATABASE " + QuoteIdent(name)));
       return false;
@@ -104,6 +105,8 @@ Status RemoveRehearsedRole(const TargetServer& server, const RehearsalState& sta
   if (found.empty()) return {};
   const std::string& name = postgres::Text(found[0][0]);
   const std::string role = QuoteIdent(name), suffix = "_rehearsal_" + oid;
+  // Needed: any object depends on the role. By others: it may replicate, as the agent's role does,
+  // or an object depends on it that is neither the rehearsal's database nor inside it.
   const bool is_needed = found[0][1] == "t", by_others = found[0][2] == "t";
   if (by_others) {
     notes->push_back(Msg("The role {} stays, because something else uses it now.", {name}));

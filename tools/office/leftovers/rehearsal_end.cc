@@ -30,7 +30,8 @@ std::vector<Document> RehearsedDocuments(const TakeoverSetting& setting,
   return restored;
 }
 
-// The office may have grown, and the node needs disk space, too.
+// Whether a takeover fits beside the rehearsal's files. The office may have grown, and the node
+// needs disk space, too. The factor of two is only a margin.
 bool HasSpaceBesideRehearsal(const TakeoverSetting& setting, const RehearsalState& state) {
   const client::NodeView* const node = setting.handle.cluster()->Find(setting.options.to);
   const uint64_t reserve = node == nullptr ? 0 : node->status.room_needed_bytes();
@@ -76,6 +77,8 @@ Status TakeRehearsalBack(const TakeoverSetting& setting, const RehearsalState& s
       DirectoriesOverlap(state.dir, agent.dir) || DirectoriesOverlap(state.dir, agent.warm_dir);
   // To set all files aside is faster, but they must not use the space that the takeover needs.
   const bool keeps_all = used || (for_takeover && HasSpaceBesideRehearsal(setting, state));
+  // GiveFolderBack deletes the marker files. If the stored state still said `marked` after a kill,
+  // the next program would take their absence for a replaced folder, and leave the rest aside.
   RehearsalState ending = state;
   ending.marked = false;
   const Status noted =
@@ -108,6 +111,8 @@ Result<std::vector<Msg>> EndAnyRehearsal(const TakeoverSetting& setting, EndedBy
   return notes;
 }
 
+// If the rehearsal's database has the name, this changes `facts` to those of the database that will
+// get the name back. kForeign: a takeover needs --set-aside for it, as the rehearsal did.
 Status InspectEarlierDatabase(const TakeoverSetting& setting, const RehearsalState& state,
                               const TargetServer& server, DatabaseFacts* facts) {
   ASSIGN_OR_RETURN(const std::string system, SystemIdentifierOf(server));

@@ -186,7 +186,8 @@ class LentDirectory {
     return SystemError(Msg("set the mode"));
   }
 
-  // No program can set the ctime of a file. If that proves nothing, the file is read.
+  // No program can set the ctime of a file. So one that lies within the restore (`begun_us` to
+  // `filled_us`) proves that nobody has changed the file since. Otherwise the file is read.
   bool IsAsRestored(const std::string& path, const Document& document) const {
     const Result<FileFacts> facts = tree_.Stat(path);
     if (!facts.ok() || facts->size != document.size) return false;
@@ -306,7 +307,8 @@ Status GiveFolderBack(const RehearsalState& state, const std::vector<Document>& 
     const Result<LentDirectory> lent = LentDirectory::Open(state, fixed);
     const std::string path = fixed.path.empty() ? state.dir : state.dir + "/" + fixed.path;
     if (lent.status().code() != Code::kNotFound) RETURN_IF_ERROR(lent.status());
-    // A new directory may get the inode of a deleted one.
+    // A new directory may get the inode of a deleted one. It is recognised by lacking the marker
+    // file that the state promises (`marked`).
     if (lent.ok() && !taken && state.marked && !lent->marked() && !lent->IsEmpty()) {
       notes->push_back(
           Msg("{} lacks the mark of the rehearsal, so nothing in it is removed.", {path}));

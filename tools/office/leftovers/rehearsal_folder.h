@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // rehearsal_folder.h — lends the folder of uploads to a rehearsal, and gives it back.
 //
+// The "fixed" directories cannot be moved: the folder, its mounts, and those between the two.
 // Each fixed directory is emptied, and then gets a mark with the rehearsal's token. While it has
 // that mark and its inode, all in it has come during the rehearsal. The mark goes before the
 // earlier entries return. So GiveFolderBack may be called after a kill at any point, also of

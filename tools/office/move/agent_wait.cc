@@ -68,6 +68,8 @@ Status AwaitCapturing(const MovePlan& plan, const PlannedSource& source) {
   plan.handle.audience()->Note(Msg("Checking that the agent records {}.", {source.source}));
   std::optional<uint64_t> amount;
   uint64_t left = 0;
+  // `order` is the record that asks for the flush. `reply.flush` is the order that the agent
+  // answers, and `reply.left` how much it has still to do. Any sign of progress suffices.
   const auto captures = [&](const WriterItems& now) {
     const auto before = std::exchange(amount, AmountCaptured(plan, source));
     if (common::HasFlushed(now, order) || (before && amount > before)) return true;

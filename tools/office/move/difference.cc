@@ -52,6 +52,7 @@ PlaceDifference DifferenceOfReport(const restore::CompareReport& report) {
     found.changed += table.differing;
     found.missing += table.missing;
     found.added += table.extra;
+    // Only tables with rows of a package count as `lost`: SPSE deletes other rows all day.
     if (!has_packages || table.packages.size() > table.packages.count(kNoPackage))
       found.lost += table.missing;
   }

@@ -34,6 +34,8 @@ Status ReadUnmatchedFiles(history::LogReader* log, const common::LogView& view,
       evidence->files.push_back(record.item.substr(sizeof kDocumentPrefix - 1));
     return true;
   };
+  // A folder's capture doubts the database, and the reverse. So the evidence is in the reports of
+  // the captures of the other kind.
   for (const PartProof& witness : view.captures) {
     if (witness.name.starts_with(kDatabaseSources) ==
         evidence->source.starts_with(kDatabaseSources))

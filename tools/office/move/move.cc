@@ -55,8 +55,10 @@ bool NeedsAgentRestart(const MovePlan& plan) {
   return state.ok() && !state->alarm.empty();
 }
 
-// A plain move lets the new agent open an incident for all that the place lacks. The person has
-// accepted the loss of the displaced bids, so their move is that of a takeover.
+// Appends the orders that let the next agent on this host take the sources. After a plain order,
+// that agent opens an incident for all that the database or folder lacks. If a source returns from
+// a takeover and lacks only the other site's later bids (kMove), the person has accepted that loss,
+// so it gets the order of a takeover.
 Status OrderMoves(const MovePlan& plan) {
   for (const PlannedSource& one : plan.sources) {
     if (!one.moves()) continue;
@@ -118,6 +120,7 @@ void StartAgentAfterFailure(const MovePlan& plan) {
     if (!done.ok()) plan.handle.audience()->Warn(done);
   };
   for (const PlannedSource& one : plan.sources) {
+    // While agent.toml has the old place, the order is taken back, so that its agent cannot use it.
     if (one.moves() && !one.returns() && ContentOrNothing(common::AgentFilePath()) != plan.new_text)
       warn(common::ResumeSource(plan.handle, one.source));
   }

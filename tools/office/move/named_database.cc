@@ -190,6 +190,7 @@ Status PrepareReplacement(NamedDatabase* named) {
 Result<DatabaseIdentity> IdentifyDatabase(history::LogReader* log,
                                           const common::PostgresConfig& config,
                                           postgres::Connection* named) {
+  // kInvalid: a slot of that name exists, but belongs to somebody else.
   const Result<std::optional<common::SlotState>> slot = common::ReadSlot(named, config);
   if (slot.status().code() != Code::kInvalid) RETURN_IF_ERROR(slot.status());
   const std::optional<common::SlotState> own = slot.ok() ? *slot : std::nullopt;

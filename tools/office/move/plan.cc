@@ -107,6 +107,8 @@ class MovePlanner {
                   {handle_.log()}),
               Msg::Plain("kembarctl status")};
     }
+    // The oldest first. A later takeover by this site ends that of the other one, unless a source
+    // has still to return, as after an interrupted run (RecordReturn writes such a takeover).
     for (const auto& [stopped_at, takeover] : history.takeovers) {
       if (takeover.site != plan_.site && !plan_.site.empty()) {
         plan_.other_site = takeover.site;
@@ -143,7 +145,8 @@ class MovePlanner {
     ASSIGN_OR_RETURN(one->items, common::ReadWriterItems(log_.get(), one->source));
     ASSIGN_OR_RETURN(const bool is_own, IsOwnWriter(one));
     facts.stopped = one->items.IsStopped();
-    // A move of this command names a host, and must not lift a refusal of its next run.
+    // `permitted`: a person has typed `source move` without a host. The orders of this command name
+    // a host, and must not lift a refusal of its next run.
     facts.permitted = one->items.IsMoving(WallUs()) && one->items.move->host.empty();
     facts.in_doubt = std::ranges::count(plan_.doubts, one->source, &DoubtEvidence::source) > 0;
     for (const Incident& incident : open_) {
@@ -250,6 +253,8 @@ class MovePlanner {
   }
 
   Status Judge() {
+    // JudgeMove refuses a return that displaces work of the other site, but brings none of its own.
+    // A source that does not return counts as work of its own.
     const bool has_new_work = std::ranges::any_of(plan_.sources, [](const PlannedSource& one) {
       return one.facts.difference.added > 0 || !one.returns();
     });

@@ -33,10 +33,11 @@ struct PlannedSource {
   MoveFacts facts = {};
   MoveVerdict verdict = MoveVerdict::kConfirm;
   uint64_t compared_at = 0;  // the record of the comparison; 0: the newest one
-  LateFind displaced = {};
+  LateFind displaced = {};   // if it returns: what the other site has accepted, and this one lacks
 
   bool is_database() const { return source.starts_with(kDatabaseSources); }
   bool moves() const { return verdict != MoveVerdict::kConfirm; }
+  // A takeover has moved it away from this server, and this move takes that back.
   bool returns() const { return facts.writer == WriterSite::kTakenOver; }
 };
 

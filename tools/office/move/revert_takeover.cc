@@ -34,7 +34,8 @@ Result<std::optional<TakeoverRecord>> FindTakeoverFromHere(const client::LogHand
   ASSIGN_OR_RETURN(const std::vector<common::RecordedWriterInstance> instances,
                    common::ReadWriterInstances(log.get(), source));
   const std::string machine = common::InstanceOfThisProcess().machine;
-  // A copy of the present writer's machine has the identity of that writer.
+  // The newest instance is first. If it has this identity, this machine is the present writer or a
+  // copy of it, so no takeover has moved the source away from here.
   if (instances.empty() || instances.front().instance.machine == machine) return none;
   const auto own =
       std::ranges::find_if(instances, [&machine](const common::RecordedWriterInstance& one) {
@@ -88,6 +89,7 @@ Status RecordReturn(const client::LogHandle& handle, const std::string& site, ui
   RETURN_IF_ERROR(handle.cluster()->Refresh());
   ASSIGN_OR_RETURN(const restore::PlanRequest now, restore::RequestAtSite(handle, {}));
   ASSIGN_OR_RETURN(TakeoverHistory history, ReadTakeoverHistory(handle));
+  // `stopped_at` names the record's item, so a repeated run must use the same one.
   TakeoverRecord record{now.last, site, "", as_of == 0 ? now.last : as_of};
   for (const auto& [stopped_at, earlier] : history.takeovers) {
     if (earlier.site != site) {
@@ -97,6 +99,8 @@ Status RecordReturn(const client::LogHandle& handle, const std::string& site, ui
       record.stopped_at = stopped_at;  // an interrupted run has written it
     }
   }
+  // A "find" lists data that came too late for a takeover. SPSE goes on with this server's data, so
+  // its finds are recorded again as empty. `parted_at` is the last record shared with the log.
   const std::map<std::string, LateFind> earlier_finds = history.finds;
   for (auto [item, find] : earlier_finds) {
     if (find.site != site || find.given_up || as_of == 0) continue;

@@ -16,7 +16,8 @@ struct PlaceDifference {
   uint64_t same = 0, changed = 0;
   uint64_t missing = 0;  // only the log has these
   uint64_t added = 0;    // only the place has these
-  // Those of `missing` that are tender data. SPSE deletes other rows, such as sessions, all day.
+  // The tender data that is lost. Of a database, the `missing` rows that are such data: SPSE
+  // deletes other rows, such as sessions, all day. Of a folder, all `missing` and `changed` files.
   uint64_t lost = 0;
   std::set<std::string> packages = {};  // those with something missing or changed
 };

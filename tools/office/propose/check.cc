@@ -33,7 +33,8 @@ const Field* FieldOfMember(Fields* fields, size_t table, const mapping::MemberTa
                                  : FieldOfRule(fields, table, rule.value, rule.only);
 }
 
-// Asks of each rule what `mapping propose` would ask.
+// Asks of each rule what `mapping propose` would ask: whether more than chance supports it. The
+// minimum counts and shares in this file are heuristics.
 class MappingDoubter {
  public:
   explicit MappingDoubter(Study* study) : study_(study), fields_(study->fields) {}
@@ -147,10 +148,10 @@ class MappingChecker {
   }
 
  private:
-  // One or two rows prove nothing about a rule.
   void Fail(const Msg& what) { findings_.push_back({"mapping", {Code::kInvalid, what}}); }
   void Warn(const Msg& what) { findings_.push_back({"mapping", {}, {Code::kInvalid, what}}); }
 
+  // A rule is at fault if it fails for most rows. One or two rows prove nothing.
   void Judge(const HitRate& tally, const Msg& what) {
     if (tally.tried >= 3 && tally.share() < 0.5)
       Fail(Msg("only {} of {} {}", {CountMsg(tally.hits), CountMsg(tally.tried), what}));
@@ -227,6 +228,7 @@ class MappingChecker {
       if (first != end) ++tally.hits;
     }
     const bool for_all = !way.optional && way.only.where.empty();
+    // If only some rows need a folder, the rule is at fault only if no row has one.
     if (for_all || tally.hits == 0)
       Judge(tally, Msg("paths in {} lead to a file", {rule.table.Display()}));
     return {};

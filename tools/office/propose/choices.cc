@@ -172,6 +172,7 @@ Result<Proposal> KeepChoices(Survey* survey, const mapping::Mapping& old, Propos
     if (code) chosen.AddCode(*code);
     return chosen;
   };
+  // The old links are tried first. If the check finds any fault, the fresh ones are preferred.
   const ChosenRules as_before = choose(false);
   if (as_before.rules().empty()) return fresh;
   ASSIGN_OR_RETURN(mapping::Mapping kept, as_before.ToMapping());

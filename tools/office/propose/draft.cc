@@ -201,6 +201,7 @@ class Proposer {
       if (placed == nullptr) continue;
       const Field* const up = placed->link == nullptr ? nullptr : placed->link->field;
       const bool all_placed = up == nullptr || up->filled == up->sample->size();
+      // `part` is set for a polymorphic link, whose parent table depends on the row.
       const bool names_owner = up != nullptr && placed->link->part != nullptr;
       // A row would get the files of all owners whose rows have its number.
       const Field* const number = holders_[i].number;

@@ -47,6 +47,7 @@ std::set<size_t> TablesBelow(const Links& links, size_t root) {
   return below;
 }
 
+// All thresholds here are heuristics. `ids.size()` is the number of distinct values in the sample.
 class ExampleSearch {
  public:
   ExampleSearch(const Study& study, const FileUse& files, std::string_view text)
@@ -61,6 +62,7 @@ class ExampleSearch {
   Result<std::vector<ExampleFit>> Run() {
     for (size_t table = 0; table < fields_.table_count() && words_.size() > 1; ++table)
       RETURN_IF_ERROR(Search(table));
+    // A hit in a translation or in a round of a tender counts for the table above it.
     for (const auto& [table, hit] : std::map(hits_)) {
       if (hit.parent_key.empty()) continue;
       hits_.erase(table);
@@ -92,6 +94,7 @@ class ExampleSearch {
   bool MayHoldExample(const Field& field) const {
     if (!field.IsColumn() || field.filled == 0 || field.bytes > kExampleBytesMax) return false;
     if (&field == fields_.KeyOf(field.table)) return !field.ids.numeric || !number_.empty();
+    // Codes and titles are in many rows, and vary.
     if (field.filled * 4 < field.sample->size() || field.ids.size() * 10 < field.filled)
       return false;
     if (!field.ids.numeric) return field.kind == ValueKind::kText;

@@ -117,6 +117,8 @@ ValueKind KindOfTexts(const std::vector<Value>& sample) {
   return times * 2 > filled ? ValueKind::kTime : ValueKind::kText;
 }
 
+// A title has a blank, and no file name's extension. The column must be mostly filled, and vary.
+// The shares are heuristics.
 bool HoldsTitles(const Field& field) {
   size_t titles = 0;
   for (const Value& text : *field.sample) {
@@ -137,6 +139,7 @@ int64_t IdSet::Add(std::string_view text) {
   int64_t id = 0;
   if (!ReadNumber(text, &id) || (text[0] == '0' && text.size() > 1)) {
     numeric = false;
+    // The shift keeps the hash positive, and bit 62 keeps it away from the usual numbers.
     id = static_cast<int64_t>(std::hash<std::string_view>()(text) >> 1U | uint64_t{1} << 62U);
   } else if (id <= 0) {
     none = text;
@@ -195,6 +198,7 @@ IdOverlap IdOverlapOf(const Field& field, const IdSet& targets) {
       std::max(-LogChoose(all, matched), -LogChoose(window, matched) - 2 * std::log(all)) -
       LogChoose(all + missed, missed) - 3 * missed;
   if (!field.ids.numeric) {
+    // Texts have no gaps. As a heuristic, each long one that matches is strong evidence.
     fit.gaps = matched * (field.bytes >= 6 ? 8 : 1);
     return fit;
   }

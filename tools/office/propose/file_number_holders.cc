@@ -29,6 +29,7 @@ bool NamesAmongOthers(const Field& field, const Field& number) {
          CountFileNames(field) < field.ids.size();
 }
 
+// A column that may hold the numbers.
 struct Suspect {
   FileNumberHolder holder;  // `why` is empty until it is chosen
   IdOverlap fit;
@@ -58,7 +59,9 @@ struct Cover {
   double Worth() const { return static_cast<double>(count) - static_cast<double>(twice) / 2; }
 };
 
-// Finds the holders for one field that may be the number.
+// Finds the holders for one field that may be the number. Run takes the columns with direct
+// evidence first, then the best cover of the remaining numbers (ShareOut, a greedy set cover), and
+// last the columns that resemble a chosen one (AddRelatives). All thresholds are heuristics.
 class HolderSearch {
  public:
   HolderSearch(Fields* fields, const NameMatcher& names, const Links& links, WriteTimes* times,
@@ -116,11 +119,13 @@ class HolderSearch {
   void Examine(const Field& field, bool kept) {
     const bool may_hold = field.kind == ValueKind::kNumber || field.kind == ValueKind::kText ||
                           field.kind == ValueKind::kList;
+    // `counts`: a sequence fills the column, so it refers to nothing.
     if (!may_hold || field.column->counts || !FitsTemplate(field.column->name)) return;
     Suspect suspect{.holder = {.field = &field, .ids = nullptr, .numbers = {}, .why = {}},
                     .fit = IdOverlapOf(field, numbers_)};
     const IdOverlap& fit = suspect.fit;
     const Link* const link = links_.Of(field);
+    // A polymorphic column: only the kinds of rows with a certain link to the number count.
     if (!kept && link != nullptr && link->part != nullptr) {
       for (const Link& one : links_.found) {
         if (one.field != &field || one.target != &number_ || !one.certain) continue;

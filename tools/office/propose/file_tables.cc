@@ -152,6 +152,7 @@ void FindSizeAndHash(const Fields& fields, FileTable* table) {
     if (!hash_value.ok()) continue;
     trial.rule.hash = *hash_value;
     trial.rule.algorithm = HashKindOfLength(field, usual.size() - label);
+    // Only a stronger hash replaces the one found so far.
     if (trial.rule.algorithm <= table->rule.algorithm) continue;
     if (const HitRate hashes = TestHashes(fields, trial, files); hashes.share() >= 0.6) {
       table->hash = hash;
@@ -240,7 +241,8 @@ bool LimitToOneKind(const Fields& fields, const FileIndex& index, FileTable* tab
   return false;
 }
 
-// Returns the best rule for each field that may name files.
+// Returns the best rule for each field that may name files. That field, the "anchor", is the one
+// whose values are looked for in the paths. All shares here are heuristics.
 std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, size_t table) {
   std::vector<FileTrial> trials;
   for (const Field& anchor : fields.Of(table)) {
@@ -446,6 +448,7 @@ Result<std::vector<FileTable>> FindFileTables(const Fields& fields, const FileIn
     // Two tables may hold the same path. But a template may only seem to lead to the same files.
     const bool sure =
         trial.IsProven() || (trial.IsColumn() && trial.by_text && trial.table.paths.share() >= 0.9);
+    // So a sure rule is dropped only if its own table names over a third of its files already.
     if ((sure ? own : claimed) * 3 > trial.files.size()) continue;
     RETURN_IF_ERROR(ReadFileTable(fields, files, nullptr, &trial.table));
     claim(tables.emplace_back(std::move(trial.table)));

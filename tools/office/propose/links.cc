@@ -91,6 +91,7 @@ void Linker::AddDeclared(size_t table, Links* links) const {
 bool Linker::MayBeParent(const Field& field, const Candidate& candidate) const {
   const Field& target = *candidate.target->field;
   const bool proven = candidate.fit.gaps >= kBeyondChance;
+  // `field.column` is null if the values are the names of folders (OfFolders).
   // A column often begins like its own table's key, and numbers that count its rows equal that key.
   const bool own_table = field.column != nullptr && target.table == field.table;
   const bool unlikely = own_table || &target != fields_->KeyOf(target.table);
@@ -134,6 +135,8 @@ std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::strin
   return ranked;
 }
 
+// Whether the values span most of the parent's keys and grow with the age of the rows, as
+// references to new rows do.
 bool Linker::RunsThrough(const Field& field, const Candidate& candidate) const {
   const IdOverlap& fit = candidate.fit;
   if (fit.distinct < 5 || fit.reach < 0.8 || field.order < 0.7) return false;
@@ -162,6 +165,7 @@ const Linker::Candidate* Linker::WrittenWith(const Field& field,
   return found;
 }
 
+// `gaps`, `place` and `reach` are those of IdOverlap (fields.h). The thresholds are heuristics.
 std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candidate>& ranked) const {
   if (ranked.empty()) return std::nullopt;
   const bool plain =
@@ -286,6 +290,7 @@ Links Linker::FindAll() const {
     AddDeclared(table, &links);
     const SurveyedTable& own = fields_->table(table);
     for (const Field& field : fields_->Of(table)) {
+      // `counts`: a sequence fills the column, so it refers to nothing.
       if (!CanHoldId(field) || field.column->counts || HasForeignKey(own, field)) continue;
       const std::vector<Candidate> ranked = Rank(field, field.value, &own);
       if (std::optional<Link> link = Decide(field, ranked)) {

@@ -18,6 +18,8 @@ namespace {
 
 constexpr size_t kOwnerKindsMax = 40;
 
+// Whether it may be the "sorter": the type column of a polymorphic reference, with few values.
+// `counts`: a sequence fills it. The limits in this file are heuristics.
 bool MaySortRows(const Field& field) {
   const bool plain = field.kind == ValueKind::kText || field.kind == ValueKind::kNumber;
   return plain && field.IsColumn() && FitsTemplate(field.value) && field.filled > 0 &&
@@ -218,6 +220,8 @@ void Linker::SplitByOwner(size_t table, Links* links) const {
       if (by_name && list != nullptr && list->certain &&
           names_.NamesOnly(field.value, fields_->table(whole->parent).name))
         continue;
+      // A sorter is tried if the two are named as a pair, or if the link of the whole column
+      // `fails` for one kind. Otherwise it must be a text, and most of its values must name tables.
       const bool paired = AreNamedAsPair(field, sorter, own);
       const bool fails = sure && !by_name && FailsForOneKind(*whole, sorter);
       if (!paired && !fails && (by_name || !field.ids.numeric || field.ids.size() < 5)) continue;

@@ -85,6 +85,9 @@ struct Root {
   double score = 0;
 };
 
+// To "place" a table is to find its way to a package. Run picks the best table of packages (a
+// "root"), adds all that leads to it (Grow), and repeats that for further roots. `Link::part` is
+// set for a polymorphic link, which holds only for some kinds of rows.
 class Placer {
  public:
   Placer(const Fields& fields, const Links& links, const FileUse& files,
@@ -221,6 +224,7 @@ class Placer {
     });
   }
 
+  // Scores a table as that of the packages. All weights are heuristics.
   Root Judge(size_t table, const Field* title) const {
     Root root{
         .placed = {.table = table, .title = title, .value = ValueOf(fields_, all_, table, files_)}};

@@ -89,7 +89,7 @@ class PackageWalk {
            HasCodes(table) || std::ranges::any_of(mapping_.members(), below);
   }
 
-  // `rule` identifies the rule whose lines `mark` makes.
+  // Returns `way` with one more rule. `rule` is only its identity, and `mark` makes its RuleMark.
   template <class Mark>
   Way Through(Way way, const void* rule, const Mark& mark) {
     const auto [at, is_new] = longer_.try_emplace({way.rules, rule});

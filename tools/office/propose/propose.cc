@@ -62,6 +62,7 @@ bool SetDoubtfulAside(Proposal* proposal) {
   return std::erase_if(proposal->rules, has_doubt) > 0;
 }
 
+// Whether this doubtful rule could give a package further files, judged by its text alone.
 bool MayGiveFiles(const ProposedRule& rule, const mapping::Mapping& in_force) {
   const auto has_files = [&rule](const mapping::AttachmentColumn& one) {
     return one.table.Display() == rule.table;
@@ -202,6 +203,7 @@ Result<Proposal> ProposeMapping(Survey* survey, const mapping::Mapping& given,
     }
   }
   ASSIGN_OR_RETURN(MappingTrial trial, TryMapping(survey, in_force));
+  // `states` has an entry for each file. Without any uploads, all rules would seem to lack files.
   if (!draft.states.empty()) NoteLacks(trial, &proposal.rules);
   if (SetDoubtfulAside(&proposal)) {
     ASSIGN_OR_RETURN(in_force, WriteProposal(given, &proposal));

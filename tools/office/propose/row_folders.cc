@@ -50,6 +50,8 @@ std::string FixedTextOf(const std::string& path) {
   return fixed;
 }
 
+// A path template that may name a folder for each row. `anchor` is the column whose values were
+// looked for in the paths. All shares and weights in this file are heuristics.
 struct FolderTrial {
   FileTable table;
   const Field* anchor = nullptr;
@@ -58,6 +60,7 @@ struct FolderTrial {
 
   // Such as this year, which no column has, or a quotient that is 0 for all rows so far.
   bool HasFixedNumber() const {
+    // "{id:/1000}" is the id divided by 1000.
     const size_t at = table.path.find(":/");
     uint64_t divisor = 0;
     if (at != std::string::npos &&

@@ -143,6 +143,7 @@ Status AddOtherKinds(const Fields& fields, const FileIndex& index, const mapping
     if (rule.table == name) conditions.push_back(rule.only);
     held = held || rule.table != name;
   }
+  // `held`: other tables refer to these files by number, so the rows need no rule of their own.
   if (held && conditions.empty()) return {};
   ASSIGN_OR_RETURN(const KindCounts counts, CountKinds(fields, index, table, conditions));
   ASSIGN_OR_RETURN(const std::string number, WrittenNumber(given, *given.attachments().Find(name)));

@@ -66,6 +66,7 @@ bool LooksLikeHash(std::string_view text) {
   return text.size() >= 32 && text.find_first_not_of("0123456789abcdef") == kNowhere;
 }
 
+// The low 32 bits stay free for the file's number (FileIndex::parts_).
 uint64_t PartHash(std::string_view part) {
   return uint64_t{std::hash<std::string_view>()(part)} >> 32U << 32U;
 }
@@ -84,6 +85,8 @@ struct Reading {
   std::string_view rest;
 };
 
+// A bounded depth-first search for templates. The "anchor" is the field whose values find the files
+// of a row. Pieces have the formats of docs/reference/mapping.md, and their likings are heuristics.
 class TemplateSearch {
  public:
   TemplateSearch(const Fields& fields, const Field& anchor, const FileIndex& files)
@@ -383,6 +386,7 @@ std::pair<uint32_t, uint32_t> FilesBelow(const std::vector<std::string>& paths,
     return static_cast<uint32_t>(std::ranges::lower_bound(paths, std::string(folder) + after) -
                                  paths.begin());
   };
+  // All paths that begin with "folder/" sort before "folder0", because '0' follows '/'.
   return {place('/'), place('/' + 1)};
 }
 

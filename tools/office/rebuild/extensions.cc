@@ -139,7 +139,7 @@ Status MakeAgreedExtensions(postgres::Connection* inside, const history::Capture
                             const std::vector<std::string>& agreed, const std::string& owner) {
   std::vector<NeededExtension> needed = ExtensionsOf(captured);
   const int version = inside->server_version();
-  // Those after the last agreed one need no superuser, and no agreed one depends on them.
+  // One that is not agreed is created here only because a later, agreed one may depend on it.
   while (!needed.empty() && !IsAgreed(needed.back().name, agreed, version)) needed.pop_back();
   RETURN_IF_ERROR(inside->Execute("BEGIN"));
   for (const NeededExtension& one : needed) {

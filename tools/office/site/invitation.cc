@@ -122,7 +122,7 @@ bool HasNoData(const v1::LogStatus& log) {
       count.complete() + count.incomplete() + count.at_risk() + count.unproven() + count.arriving();
   // A node that has examined the log lists at least itself in `sites`. Without that, the 0 in
   // `last_record_us` would mean "not known" instead of "no record has data".
-  // The node sets it only in a log without a capture, so captured data shows only in `packages`.
+  // That field is set only in a log without a capture, so captured data shows in `packages`.
   return !log.proof().sites().empty() && log.proof().last_record_us() == 0 && packages == 0;
 }
 

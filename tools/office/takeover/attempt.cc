@@ -218,7 +218,6 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
     RETURN_IF_ERROR(ProbeValues(log.get(), &preflight_));
   }
-  // The losses that the operator has not seen in the plan.
   restore::Losses unseen = preflight_.AllLosses();
   std::erase_if(unseen, [this](const restore::Loss& one) {
     return restore::IsCovered(one, journal_.losses);

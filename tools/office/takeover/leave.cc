@@ -132,8 +132,8 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
     const WriterItems items = writers.contains(source) ? writers.at(source) : WriterItems();
     const WriterInstance instance = items.claim.value_or(WriterClaim()).instance;
     const bool gone = common::HasEnded(instance, self);
-    // `system` lasts for one boot, so only then does the writer's pid mean anything here. `machine`
-    // outlasts a boot, and a clone has it too.
+    // `system` lasts for one boot, and the writer's pid means something here only if it is the
+    // same. `machine` outlasts a boot, and a clone may have it too.
     const bool near = instance.system == self.system && instance.pid > 0;
     OwnSourceFacts own{.machine = self.machine,
                        .place = place,
