@@ -51,7 +51,8 @@ class FormerDocumentFinder {
 
   Result<FormerDocuments> Run() {
     for (const auto& [item, links] : history_.links().documents) {
-      // A reference by a row says more than the package of the file's own record.
+      // A link is a period in which the file belongs to the package: by its own record (kOwn), or
+      // by a row's reference. An open link ranks first, then a reference, then the latest end.
       const auto rank = [](const proof::Link& one) {
         return std::tuple(one.period.to == proof::kNoEnd, one.way != proof::Way::kOwn,
                           one.period.to);
@@ -66,6 +67,7 @@ class FormerDocumentFinder {
       if (!file.has_left() || IsRenamed(item, file)) continue;
       for (const auto& one : file.breaks) changes_[TimeOf(one.index)][one.index] = {};
     }
+    // Records with one time are mostly of one transaction, so each group reads it only once.
     std::vector<std::map<uint64_t, BreakingChange>*> batches;
     batches.reserve(changes_.size());
     for (auto& batch : changes_) batches.push_back(&batch.second);
@@ -137,6 +139,7 @@ class FormerDocumentFinder {
     return found;
   }
 
+  // Whether the package keeps the same content for longer under another path.
   bool IsRenamed(const std::string& item, const File& file) const {
     const auto continues = [&file](const File* other) {
       return other->sha256 == file.sha256 && other->link.period.to > file.link.period.to;
@@ -184,7 +187,8 @@ class FormerDocumentFinder {
 
 bool IsPartOfDeletion(const RemovedDocument& document, const restore::PackageDeletion& deletion) {
   if (document.index <= deletion.as_of) return false;
-  // After later work, that command would also bring back all that was deleted since.
+  // Not `standing`: later work has replaced the deleted items. Then an undo is preferred, because
+  // that command would also bring back all that was deleted since.
   if (!deletion.standing && !document.changes.empty()) return false;
   return std::ranges::any_of(deletion.items, [&document](const std::string& item) {
     return document.rows.empty() ? item == document.item : document.rows.contains(item);

@@ -10,7 +10,8 @@
 namespace kembar::changes {
 namespace {
 
-// A copy records each table that it changes. Only an audit may correct any table without that.
+// The tables that the copy may have changed. If the scan has skipped its rows, the tables' records
+// tell: a copy writes one for each table that it changes. Only an audit need not, so all count.
 Result<std::set<TableName>> TablesOfCopy(LogReader* log, const capture::SchemaHistory& schema,
                                          const Reconciled& one) {
   std::set<TableName> tables = one.tables;

@@ -110,7 +110,8 @@ Result<std::set<RowKey>> ReferenceChecker::FindMissing(const Parent& parent,
   return missing;
 }
 
-// `parts` are the tables in which the parent may be a row with this primary key.
+// `missing`: the database has no parent with this key. Otherwise it has one, which may be another
+// row by now. `parts` are the tables in which the parent may be a row with this primary key.
 Result<std::optional<UndoObstacle::Kind>> ReferenceChecker::Judge(
     const std::vector<TableName>& parts, const RowKey& key, const Child& child,
     bool missing) const {

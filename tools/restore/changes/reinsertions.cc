@@ -36,7 +36,7 @@ Result<Reinsertions> FindReinsertions(LogReader* log, Transaction change,
     return Status();
   };
   RETURN_IF_ERROR(ScanTransactions(log, scan));
-  if (change.mixed_tables.empty()) return reinsertions;
+  if (change.mixed_tables.empty()) return reinsertions;  // no table both loses and gains rows
 
   std::vector<Version> deleted, inserted;
   std::map<TableName, std::pair<size_t, size_t>> counts;  // of these two
@@ -53,6 +53,8 @@ Result<Reinsertions> FindReinsertions(LogReader* log, Transaction change,
   }));
   const v1::AsOf before = history::AtIndex(change.before.index);
   restore::ReinsertedRows rows(log, before);
+  // The log shows an UPDATE of a key as a deletion and an insertion too, but that is no
+  // reinsertion.
   if (!change.updates_keys) {
     ASSIGN_OR_RETURN(reinsertions.reinserted, rows.Pair(deleted, inserted));
   }

@@ -57,6 +57,8 @@ Result<std::optional<std::map<std::string, std::string>>> RowsDeletedBy(
     if (!row.deleted) deleted->erase(row.item);
     return true;
   }));
+  // The undo refuses a change that both deletes and inserts keys of a table, unless these rows were
+  // only reinserted. That can be checked only if the whole change was read.
   if (tally.MixedTables().empty()) return deleted;
   if (from == change.before.index + 1 && to == change.end.index) {
     ASSIGN_OR_RETURN(const Reinsertions saved, FindReinsertions(log, change, {}, package));

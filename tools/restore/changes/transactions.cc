@@ -78,7 +78,7 @@ class Scanner {
   TransactionBoundary last_;
   std::optional<capture::Marker> first_;  // of the open transaction
   RowTally tally_;
-  uint64_t part_of_copy_ = 0;
+  uint64_t part_of_copy_ = 0;  // the marker at which Run skips to the end of a copy; 0: none
 };
 
 struct WrittenKey {
@@ -89,8 +89,9 @@ struct WrittenKey {
 };
 using WrittenKeys = std::unordered_map<std::string, WrittenKey>;  // by item
 
-// To read a whole table is much faster for each row than to ask for it. The size of the table is
-// not known, so the reading is given up when it has cost as much as the questions would.
+// Finds each key's version at `index`. A scan of the table is much faster per row than point
+// lookups (`asks`). Its size is not known, so the scan is given up when it has cost as much as they
+// would.
 Status LookUpEarlier(LogReader* log, uint64_t index, const std::string& prefix, WrittenKeys keys,
                      const std::function<Status(const ChangedKey&)>& each) {
   constexpr size_t kRowsForOneQuestion = 100, kAlwaysAsked = 50;

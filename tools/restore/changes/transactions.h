@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // transactions.h — reads the transactions of a captured database from its log.
 //
-// A *change* is one transaction of the application that came through the stream, with all its
-// parts. Its number is the index of its last marker. The agent's copies are no changes.
+// A *change* is one transaction of the application that came through the stream, with all its parts
+// (batches). Each part ends with a *marker*, and the last one is a *boundary*, whose index is the
+// number of the change. A *copy* is the agent's own read of tables from a snapshot. Its markers
+// have the xid 0, and it is no change.
 //
 // Thread-safety: the functions use the reader that they are given.
 #pragma once

@@ -167,6 +167,7 @@ class Undoer {
     RETURN_IF_ERROR(connection_->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
     RETURN_IF_ERROR(restore::SetSearchPath(connection_.get()));
     Result<UndoPlan> plan = PlanUndo(connection_.get(), present_, &*history_, &*files_);
+    // 55P03 is lock_not_available: a lock keeps even readers out.
     if (!plan.ok() && connection_->sqlstate() != "55P03") return plan;
     RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     if (plan.ok()) return plan;

@@ -12,7 +12,8 @@ namespace {
 
 using IncompletePackages = std::map<std::string, IncompletePackage>;
 
-// The node has compared each file with the size and the hash in its row.
+// Adds the flaws that the node reports: it has compared each file with the size and the hash in its
+// row. `with_missing`: there is no folder to look at, so the log also says which files are missing.
 Status AddLoggedFlaws(LogReader* log, const WrittenByUndo& written, bool with_missing,
                       IncompletePackages* found) {
   if (written.packages.empty()) return {};

@@ -65,7 +65,8 @@ Result<RowsOfNumber> ReadNumberAt(const std::map<std::string, ItemVersions>& ite
   return found;
 }
 
-// The rows of a change may reach the log long after the files that were written after it.
+// Until when the row had this path. The rows of a change may reach the log long after the files
+// that were written after it, so the period ends before the first version with a later time.
 restore::HeldUntil HeldBefore(const ItemVersions& versions, const RowOrigin& origin) {
   restore::HeldUntil held{origin.before, origin.changed_us};
   for (const Version& one : versions) {
@@ -193,6 +194,7 @@ Status UndoFiles::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWi
       ASSIGN_OR_RETURN(const RowsOfNumber found,
                        ReadNumberAt(numbers_.at(AttachmentsOf(number)), row.origin->before));
       if (!found.foreign_path.empty()) row.foreign_path = found.foreign_path;
+      // A row's own number is only checked for reuse. Its files are in `row.names` already.
       if (number == row.own_number || !found.foreign_path.empty()) continue;
       for (const Attachment& one : found.rows) follow(at, one);
     }
@@ -226,6 +228,8 @@ FileOfRow* UndoFiles::FileAt(const std::string& item, const ItemVersions& versio
   const restore::HeldUntil held = HeldBefore(versions, origin);
   auto best = restore::ChooseDocument(versions, {lead.stated}, TransitOf(versions, held), held);
   if (!versions.empty() && versions[0].deleted) file.logged = FileState::kAbsent;
+  // `doubtful`: the content is newer than the change, and nothing proves that it is the row's.
+  // `followed`: the path has got another content since the change.
   if (!best || best->doubtful) {
     file.lost = Msg("the log never had it");
     if (best && !versions[0].deleted) file.logged = FileState::kForeignFile;

@@ -47,6 +47,7 @@ struct FileOfRow {
   std::optional<files::PlacedDocument> own = {};  // its version in the log
   uint64_t until = UINT64_MAX;                    // the record that ended that version
   Msg lost = {};                                  // why `own` cannot come back
+  // `logged` is what the log suggests, and `state` what counts after a look into the folder.
   State logged = State::kUnchecked, state = State::kUnchecked;
   std::optional<files::FileFacts> seen = {};  // of the file that `state` is about
 };
@@ -94,6 +95,7 @@ class UndoFiles {
 
  private:
   using ItemsByPrefix = std::map<std::string, std::map<std::string, restore::ItemVersions>>;
+  // A path to which a row leads.
   struct Lead {
     std::string name;  // the item of a document, or of a folder with its slash
     StatedFile stated = {};

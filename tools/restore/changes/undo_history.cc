@@ -21,6 +21,8 @@ const TableName& HeadOfFamily(const TableShape& table) {
 }
 
 // Whether the stream has brought each change of the table's rows since its copy, under one name.
+// `published` changes if the server may have stopped sending. A record with `width` 0 comes from
+// the stream, and does not know that value.
 bool ContinuesCopy(const TableShape& copy, const TableShape& later) {
   return !later.gap && !later.identity.missed && IsOneTable(copy, later) &&
          later.name == copy.name && later.key == copy.key &&
@@ -115,6 +117,8 @@ Status UndoHistory::CheckEarlier(const Version& before, const Fitted& fitted) {
            ? !ParseKeylessKey(name.key)
            : ParseItem(sql::ItemByKey(today, fitted.row).value_or("")).key != name.key))
     return CannotKnow(Msg("the table {} has got another key since", {name.table.Display()}));
+  // A copy has compared all older versions with the database. A newer one may have been appended by
+  // a person. LastCopy is not null, because Add has called CheckCopied.
   if (before.index < lineage_.history().LastCopy(name.table, read_.index)->index) return {};
   ASSIGN_OR_RETURN(const bool captured, IsCaptured(log_, before));
   if (captured) return {};

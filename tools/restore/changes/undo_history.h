@@ -4,6 +4,9 @@
 //
 // It refuses whatever the log cannot tell.
 //
+// A *copy* is a table's record which says that the log has all its rows. A *mark* says that the
+// table awaits a copy (replicator/schema/history.h). "Today" means in the database in use.
+//
 // Thread-safety: none. `floats` uses its connection, inside the caller's transaction.
 #pragma once
 

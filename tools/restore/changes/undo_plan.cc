@@ -152,6 +152,7 @@ class TablePlanner {
   ReferenceChecker* const references_;
   DraftPlan* const plan_;
   const std::string prefix_ = RowPrefix(table_.name);
+  // The columns by which a row names its parents.
   const std::set<std::string> links_ = references_->ColumnsOf(table_);
 };
 

@@ -52,6 +52,7 @@ Result<files::Owner> Ownership::Of(const files::Tree& tree, const std::string& p
                                    bool folder) const {
   if (chosen) return *chosen;
   const std::string logged = files::PlaceOf(places, path, folder).owner;
+  // The round trip rejects unknown names, and numbers that belong to a named account here.
   if (Result<files::Owner> known = files::ParseOwner(logged); known.ok() && known->Text() == logged)
     return known;
   ASSIGN_OR_RETURN(const auto nearest, NearestFolder(tree, path));

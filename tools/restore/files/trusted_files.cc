@@ -13,6 +13,7 @@
 namespace kembar::restore {
 namespace {
 
+// The restore may change a trusted file's owner, and so its ctime. This mark stays the same.
 files::CheckMark MarkWithoutCtime(const Document& document, files::FileFacts facts) {
   facts.ctime_ns = 0;
   return files::MarkOfFile(document.path, document.sha256, facts);
@@ -179,7 +180,7 @@ Result<TrustedFilesReport> VerifyTrustedFiles(client::Fetcher* fetcher,
       notes.Note(mark, {WallNs() / kSecondNs});
     } else if (const Result<bool> repaired = RepairUnchanged(fetcher, placed, tree, *facts);
                !repaired.ok()) {
-      // Its note stays, so that the agent takes it for damage. But no takeover trusts it again.
+      // Its note stays, so that the agent takes it for damage. The time 1 is too old to be trusted.
       notes.Note(mark, {.time_s = 1, .owed = true});
       report.damaged.push_back({placed.package, document.path, repaired.status().what()});
     } else if (*repaired) {

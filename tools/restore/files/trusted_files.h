@@ -2,6 +2,10 @@
 // trusted_files.h — lets a takeover skip the files that were checked lately, and reads and repairs
 // them afterwards, while the application works (docs/more/warm-copies.md, "Warm files").
 //
+// A *note* in .kembar-checked says when a file last had the log's content on the disk. Its key, the
+// *mark*, is a hash of path, content, inode, size, mtime and ctime. A note is *owed* while a
+// takeover has trusted the file, and has not read it yet.
+//
 // Thread-safety: many threads may call Trusts and NoteRestored. All else belongs to one.
 #pragma once
 

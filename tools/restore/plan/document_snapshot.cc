@@ -163,6 +163,7 @@ bool RollSnapshotForward(const v1::Record& record, DocumentSnapshot* found) {
   const std::string& item = record.item();
   if (item.starts_with(kAttachmentPrefix) || item.starts_with(kErasureItems)) return false;
   if (!record.documents().empty()) return false;
+  // A report may prove that all rows have arrived, so that no earlier version may be chosen.
   if (!found->referenced.passed_over.empty() && item.starts_with(kProgressPrefix)) return false;
   if (found->end_before_cut && item.starts_with(kTransactionPrefix)) return false;
   if (!item.starts_with(kDocumentPrefix)) {

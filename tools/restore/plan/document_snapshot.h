@@ -67,8 +67,9 @@ struct DocumentSnapshot {
   std::vector<files::PlacedDocument> documents = {};  // one version of each file
   ReferencedDocuments referenced = {};
   std::vector<files::DocumentTrouble> unreadable = {};
-  std::vector<ErasedDocument> erased = {};      // no other version takes their place
-  std::optional<uint64_t> end_before_cut = {};  // see EndBeforeCut
+  std::vector<ErasedDocument> erased = {};  // no other version takes their place
+  // If `as_of` is inside a transaction: the end of the previous one, whose rows are restored.
+  std::optional<uint64_t> end_before_cut = {};
   GoodFiles good = {};
 };
 

@@ -97,6 +97,7 @@ Status TakeGoodFiles(history::LogReader* history, const std::vector<std::string>
       continue;
     }
     if (version->logged) good.left_out.insert(name);
+    // `stated` is empty if no row names the file, and then nobody misses it.
     if (need.stated.empty()) continue;
     amiss.dangling.push_back({need.package, path, Msg("no version of it fits its row")});
     found->referenced.stated_of_dangling[path] = need.stated;

@@ -216,6 +216,7 @@ Status RequireChoice(const client::LogHandle& handle, const RestoreTarget& targe
 Status CheckPromotion(const client::LogHandle& handle, const RestoreTarget& target) {
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
   if (!target.IsGiven()) return RequireChoice(handle, target, open, /*of_files=*/false);
+  // A standby sees only the incidents that are in the log. The index 0 means that one is not.
   const bool held = std::ranges::any_of(open, [](const Incident& one) { return one.index != 0; });
   if (held == target.IsLastGood()) return {};
   if (held) {

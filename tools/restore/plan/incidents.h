@@ -2,6 +2,11 @@
 // incidents.h — what commands need to know of incidents: which are open,
 // what `--as-of last-good` means, and that a restore must not take a damaged state unasked.
 //
+// An *incident* is a large loss that a source has suffered. An *expiry* is such a loss that is the
+// application's own clean-up, and harms nothing. It is *routine* once a person has accepted it for
+// good. An incident that is no expiry *spoils* the newest state, unless that state still has all
+// the rows that have vanished.
+//
 // Thread-safety: none.
 #pragma once
 

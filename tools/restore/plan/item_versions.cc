@@ -72,6 +72,7 @@ std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
   const auto own = std::ranges::find_if(contents, [&](const LoggedContent& one) {
     return is_own(one) && one.index <= transit.as_of;
   });
+  // ChooseVersion starts at `as_of`, so move it to the package's newest own content; 0: none.
   transit.as_of = own == contents.end() ? 0 : own->index;
   const LoggedContent* const chosen = ChooseVersion(contents, stated, transit);
   if (chosen == nullptr) return std::nullopt;

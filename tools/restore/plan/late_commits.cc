@@ -29,6 +29,7 @@ Result<TransactionBoundary> LastCommitUpTo(history::LogReader* log, int64_t time
       continue;
     }
     low = middle;
+    // A boundary may only repeat the last marker, and then it is no new commit.
     if (found.marker.lsn > known.marker.lsn) known = std::move(found);
   }
   return known;

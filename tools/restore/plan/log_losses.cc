@@ -22,7 +22,7 @@
 namespace kembar::restore {
 namespace {
 
-// Mere lag only moves the recovery point.
+// Whether the alarm means a gap that stays until a person acts. Lag only moves the recovery point.
 bool NeedsPerson(const Alarm& alarm) {
   using enum Condition;
   const Condition condition = alarm.condition;
@@ -114,6 +114,7 @@ class LossFinder {
           &LossFinder::FindLaterWork, &LossFinder::ProveRecoveryPoint, &LossFinder::FindRepairs,
           &LossFinder::FindSuspects}) {
       const Status found = (this->*step)();
+      // FindLaterWork only counts what is left out, so none of its errors stops the restore.
       if (found.code() != Code::kCorrupt && step != &LossFinder::FindLaterWork)
         RETURN_IF_ERROR(found);
       if (!found.ok() && unknown_.empty()) unknown_ = found.what();
@@ -212,13 +213,13 @@ class LossFinder {
         history::ReadSchemaHistory(history_, history::AtIndex(copy.captured.boundary.index)));
     for (const auto& [name, shape] : copy.captured.tables) {
       if (history.LastCopy(name) == nullptr && history.LastCopyOf(IdOf(shape)) == nullptr)
-        values[name].erase("");
+        values[name].erase("");  // the empty column name stands for whole rows
     }
     std::erase_if(values, [](const auto& table) { return table.second.empty(); });
     return {};
   }
 
-  // The word of any site counts, because the office's own one may be lost.
+  // The gaps that a person has accepted at any site, because the office's own site may be lost.
   Result<AcceptedGaps> ReadAccepted() const {
     AcceptedGaps accepted;
     const std::string key = AcceptanceKey(InfoOf(Condition::kTablesNotCaptured).id);
@@ -306,6 +307,7 @@ class LossFinder {
                              capture::IsOneTable(*copy->shape, *end->shape) &&
                              copy->shape->identity.published == end->shape->identity.published;
     if (begun.index != index && !is_streamed) return false;
+    // Collect the hashes of the rows that the copy wrote, and strike out those that the log had.
     std::vector<std::string> packages = scope_.packages;
     packages.emplace_back(kNoPackage);
     std::set<Digest> found;
@@ -429,7 +431,9 @@ class LossFinder {
     return request_.safe_until_us == 0 ? time_us : std::min(request_.safe_until_us, time_us);
   }
 
-  // An earlier record may lack a file, or a migration, from before its own time.
+  // An earlier record may lack a file, or a migration, from before its own time. So its recovery
+  // point is first limited to what the sources had reported by then (`captures_.until_us`). That
+  // limit is lifted if the later records show that nothing is lacking.
   Status ProveRecoveryPoint() {
     if (!scope_.IsOffice()) return {};
     const int64_t proven_us = plan_->shortfall.unfinished.empty() ? request_.safe_until_us : 0;

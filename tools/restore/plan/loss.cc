@@ -83,7 +83,8 @@ static_assert(std::ranges::is_sorted(kPolicies, {}, &PolicyRow::kind));
 
 const PolicyRow& PolicyRowOf(LossKind kind) { return kPolicies.at(static_cast<size_t>(kind)); }
 
-// The verdict tells of these, and a recorded lack would outlast them until the next night.
+// Whether the loss is transient (kTransientProblem). `status` reports these anyway, and the alarm
+// of a failed check would outlast them.
 bool EndsByItself(const Loss& loss) {
   if (loss.kind == LossKind::kInitialSync)
     return loss.subjects.begin()->starts_with(kDocumentsSources);
@@ -177,6 +178,7 @@ std::vector<CheckResult> BlockingLosses(const Losses& losses, RestoreKind comman
   for (const Loss& loss : losses) {
     if (!StopsCommand(loss, command, accept_loss)) continue;
     Status error = LossError(loss);
+    // The first three kinds: a takeover, its dry run, and a rehearsal.
     if (command <= RestoreKind::kRehearsal && !accept_loss &&
         PolicyOf(loss.kind, RestoreKind::kTakeover) == LossPolicy::kAsk) {
       error =

@@ -32,7 +32,8 @@ Result<ChosenPackage> ChooseAmongListed(const client::LogHandle& handle,
   return ChoosePackage(candidates, typed);
 }
 
-// Only the writer of statements knows the keys of all rows, and the tender codes before 0.9.0.
+// Asks for a package's statement (the Statement call), because only that lookup knows the keys of
+// all rows, and the tender codes on a node before 0.9.0.
 // Empty: it has not found the package in the way that is asked for.
 Result<std::string> PackageOfStatement(const client::LogHandle& handle, const std::string& typed,
                                        bool by_any_row) {

@@ -37,6 +37,7 @@ Result<std::optional<DatabaseCopy>> PlanTables(history::LogReader* log, const Pl
   if (boundary.status().code() == Code::kNotFound && scope.files && scope.source.empty())
     return std::optional<DatabaseCopy>();
   RETURN_IF_ERROR(boundary.status());
+  // A retired database is no part of the office.
   if (scope.IsOffice() && request.sources.contains(boundary->source) &&
       request.sources.at(boundary->source))
     return std::optional<DatabaseCopy>();
@@ -113,6 +114,7 @@ Status PlanFiles(history::LogReader* history, const PlanRequest& request,
   if (!scope.pick) found.as_of = as_of;
   if (request.good_files != 0)
     RETURN_IF_ERROR(TakeGoodFiles(history, scope.packages, request.good_files, &found));
+  // A reused list may have erased documents. They rejoin it, and all are judged by today's orders.
   for (ErasedDocument& one : std::exchange(found.erased, {}))
     found.documents.push_back(std::move(one.placed));
   const auto orders =

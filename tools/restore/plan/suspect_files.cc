@@ -81,6 +81,7 @@ class SuspectFinder {
     }
   }
 
+  // The versions of each item come newest first, so `newer` is the one that has superseded `one`.
   // No payload is read.
   Status ScanVersions() {
     LoggedVersion newer;

@@ -15,6 +15,7 @@ namespace {
 void FitServer(const DatabaseCopy& copy, const TargetFacts& target, Losses* losses) {
   const int here = target.version / 10'000, there = copy.office.version / 10'000;
   const LossCost any{.rows = kUncounted};
+  // Major versions. A server is only kFormerServer if the office has run on one that old itself.
   if (here != 0 && here < there && here < copy.oldest_version / 10'000) {
     losses->push_back({LossKind::kOlderServer,
                        Msg("this site has PostgreSQL {}, and the office needs {}", {here, there}),
@@ -108,7 +109,7 @@ void FitLocale(const DatabaseCopy& copy, const TargetFacts& target, Losses* loss
   if (!what.empty()) losses->push_back({LossKind::kLocale, what, {copy.source()}, {}, hint});
 }
 
-// The path is foreign text, so the remedy replaces nothing.
+// The path comes from the log and is not trusted, so the commands never overwrite anything.
 Loss LossOfBase(const BaseFacts& one, const std::string& dir) {
   const std::string link = "ln -sT -- " + ShellWord(dir) + " " + ShellWord(one.base);
   const std::string first = one.there == BaseFacts::There::kEmptyFolder

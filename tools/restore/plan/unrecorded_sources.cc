@@ -23,6 +23,8 @@ Result<std::map<std::string, int64_t>> ReadRecordedUntil(LogHistory* history, ui
   const HistoryQuery query{kNoPackage, kProgressPrefix, last, /*older=*/false,
                            /*with_payload=*/true};
   RETURN_IF_ERROR(history->Versions(query, [&until_us](const LoggedVersion& one) {
+    // A directory's report may carry a database's report too, so a source can have several, and the
+    // newest counts. `behind_ms` is the lag at the record's time. `until_us` 0: no proof yet.
     CarriedReports reports = DecodeCarriedReports(one.item, one.payload);
     reports[ParseItem(one.item).key] = DecodeCaptureReport(one.payload).value_or(CaptureReport());
     for (const auto& [source, report] : reports) {

@@ -17,6 +17,7 @@ struct Instant {
   std::vector<ItemChange> deletions;
   std::set<TableName> deleted_from, written_to;  // documents have the empty name
 
+  // Whether this is ordinary work: it deletes nothing, or writes to a table from which it deletes.
   // A trigger may write a note of a deletion into another table. That is no new work.
   bool IsWork() const {
     const auto replaces = [this](const TableName& table) { return deleted_from.contains(table); };
@@ -25,7 +26,9 @@ struct Instant {
 };
 using Instants = std::map<int64_t, Instant, std::greater<>>;  // the newest first
 
-// Finds the last deletion among the rows, or among the documents.
+// Finds the last deletion among the rows, or among the documents. Its anchor is the instant that
+// deletes the package's own row, or else the newest that deletes anything. It takes all deletions
+// from then on, and the earlier ones at most back to the last work or long pause.
 Deletion LastRun(const Instants& instants, const std::string& own_row) {
   const auto has_own = [&own_row](const auto& instant) {
     return std::ranges::count(instant.second.deletions, own_row, &ItemChange::item) > 0;

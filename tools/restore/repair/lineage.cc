@@ -294,7 +294,7 @@ Result<bool> Lineage::IsOfCopy(history::LogReader* log, const TableRecord& end, 
       low = middle;
     }
   }
-  return next.marker.xid == 0;
+  return next.marker.xid == 0;  // only a copy has no transaction id
 }
 
 Result<const TableRecord*> Lineage::CopyOf(history::LogReader* log, const history::Version& row) {
@@ -370,6 +370,8 @@ Status DiscountMigrations(history::LogReader* log, const std::string& package,
       ASSIGN_OR_RETURN(const TableRecord* const copy, lineage->CopyOf(log, row));
       change.unseen = copy != nullptr;
     }
+    // A row that a rebuild has lost stays deleted. If it is back in any form, or if only a
+    // migration has written this record, the record is discounted.
     if (fate == RowFate::kGone) {
       discounted.erase(change.index);
       continue;

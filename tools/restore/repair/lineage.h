@@ -4,6 +4,11 @@
 // Within one database a table is known by its OID. Where that ends, as after a takeover, a dump or
 // a rebuild of the table, it is followed by its name.
 //
+// A *copy* is a table's record which says that the log has all its rows. A *mark* says that the
+// table awaits a copy. In a table's `identity`, `file` changes with each rewrite or TRUNCATE, and
+// `width` is 0 if only the stream has described the table. A *rewrite* among a package's records
+// only repeats a row, without a change by the application (replicator/content/rewrites.h).
+//
 // Thread-safety: functions use the reader they are given. All others are pure.
 #pragma once
 

@@ -210,7 +210,8 @@ Result<OldRowFitter::Carried> OldRowFitter::Carry(Step* step, const Carried& row
   return next;
 }
 
-// A given value never replaces one that the log knows.
+// Applies the values of --set. A given value never replaces one that the log knows. The categories
+// of pg_type used here and in Cast are E (enum), N (numeric), S (string) and V (bit string).
 Status OldRowFitter::TakeGiven(const MigrationPath& path, const capture::Row& logged,
                                Carried* row) {
   for (size_t i = 0; i < row->row.columns.size() && !given_.empty(); ++i) {
@@ -324,6 +325,8 @@ Result<std::vector<capture::Row>> OldRowFitter::ReadExamples(const Step& step,
 }
 
 // PostgreSQL keeps no trace of USING. So a conversion is a plain cast only if the examples show it.
+// `plain` begins as all converted columns. A column is `wrong` if an example differs after the
+// step, and `shown` if an example has a value there.
 Result<std::set<std::string>> OldRowFitter::FindPlain(const Step& step) {
   std::set<std::string> plain, wrong, shown;
   ASSIGN_OR_RETURN(const std::vector<capture::Row> examples, ReadExamples(step, &plain, &wrong));

@@ -21,6 +21,7 @@ Result<std::string> PackageTakers::Newcomer(const std::string& item,
                                             const std::set<std::string>& ours) {
   uint64_t index = 0;
   for (const std::string& one : ours) index = std::max(index, Held(one).index);
+  // UINT64_MAX: our package still has one of the items, so nobody has taken them.
   if (index == 0 || index == UINT64_MAX) return std::string();
   if (!now_) {
     ASSIGN_OR_RETURN(now_, log_.NeedsOf({}, {}));

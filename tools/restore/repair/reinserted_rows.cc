@@ -129,6 +129,7 @@ Result<std::set<std::string>> DropKeyUpdates(history::LogReader* log,
   std::set<std::string> unknown;
   for (ReinsertedRow& pair : std::exchange(*pairs, {})) {
     const uint64_t deletion = deletions.at(pair.deleted.item);
+    // An UPDATE of a key is logged as a deletion that its put follows at once.
     if (pair.inserted.index > deletion && pair.inserted.index <= deletion + kDistanceMax) {
       const auto known = updates.try_emplace(pair.inserted.time_us);
       std::optional<bool>& is_update = known.first->second;

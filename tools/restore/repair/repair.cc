@@ -70,6 +70,7 @@ class Repairer {
     ASSIGN_OR_RETURN(keys_, postgres::ListForeignKeys(connection_));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
     if (rules_.named.empty()) RETURN_IF_ERROR(LeaveTied());
+    // If rows lack their key, CompleteRows must ask for it before a refusal is reported.
     if (!report_.refused.empty() && !rules_.keep_refused && unkeyed_.empty())
       return std::move(report_);
     RETURN_IF_ERROR(AddParents());
@@ -242,6 +243,9 @@ class Repairer {
     return JudgeContested(rows, std::move(contested), found);
   }
 
+  // Decides about the rows that differ from the database's, or whose key another package has taken.
+  // A row is written if the database has only an `older` version of it, or with `overwrite`. To
+  // delete a row needs both, and a key.
   Status JudgeContested(const RowHistories& rows, Plan contested,
                         const std::map<std::string, std::string>& found) {
     ASSIGN_OR_RETURN(const auto takers, taken_.FindTakers(contested, found));
@@ -292,7 +296,8 @@ class Repairer {
     return {};
   }
 
-  // Only an option of the person lets the other rows come back without these.
+  // Takes out the rows that would lead to another package's row or file. They count as refused,
+  // unless there is a conflict already, or an option lets the other rows come back without them.
   Status LeaveTied() {
     ASSIGN_OR_RETURN(const Plan tied, taken_.TakeTied(&plan_));
     for (const PlannedRow& row : tied) report_.tied.push_back(NoteOf(row));
@@ -403,7 +408,7 @@ class Repairer {
   OldRowFitter old_rows_{connection_,  log_,     lineage_,        present_,
                          rules_.given, by_name_, rules_.overwrite};
   std::map<uint64_t, std::vector<TableEvolution>> evolutions_;  // from each index to today
-  std::vector<postgres::ForeignKey> keys_;
+  std::vector<postgres::ForeignKey> keys_;  // taken_ refers to it, and Run fills it
   TakenRows taken_;
   Plan plan_;
   Plan unkeyed_;  // they join the plan only so that CompleteRows asks for all values at once

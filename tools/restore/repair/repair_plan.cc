@@ -84,6 +84,8 @@ Status CheckGivenColumns(GivenValues given, const TableShapes& tables) {
 }
 
 Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
+  // 23505, 23P01 and 23503: a unique, exclusion or foreign key violation. 42501: no privilege. The
+  // classes 22, 23 and 42: other errors of data, of constraints, and of names or syntax.
   if (sqlstate == "23505" || sqlstate == "23P01")
     return error.WithHint(
         Msg("another row has this value now; change or delete that row in SPSE first"));
@@ -98,7 +100,8 @@ Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
           "empty database"));
 }
 
-// A lock that comes just after its timeout is reported as a cancelled statement.
+// 55P03 is a lock timeout, and 40P01 a deadlock. A lock that comes just after its timeout is
+// reported as a cancelled statement (57014).
 bool IsLockTrouble(const std::string& sqlstate) {
   return sql::Contains({"55P03", "40P01", "57014"}, sqlstate);
 }

@@ -210,6 +210,7 @@ Result<PlannedRow> TakeRowOut(postgres::Connection* connection, PlannedRow row) 
 // Rows that exchange unique values, or whose identity column has changed, can't be updated. They
 // are deleted and inserted, unless other rows would be lost or changed with them.
 Status ReplaceRows(postgres::Connection* connection, const RowBatch& rows) {
+  // Finds ON DELETE CASCADE, SET NULL or SET DEFAULT towards the table, and rules ON DELETE.
   constexpr char kTakesOthers[] =
       "SELECT 1 FROM pg_constraint WHERE contype = 'f' AND confrelid = $1::regclass"
       " AND confdeltype IN ('c', 'n', 'd') UNION ALL SELECT 1 FROM pg_rewrite"

@@ -68,8 +68,8 @@ class TakenRows {
   const RowRules& rules_;
   mapping::Mapping mapping_;
   std::map<Reference, Packages> packages_;
-  std::set<Reference> away_;
-  std::set<std::string> away_items_;
+  std::set<Reference> away_;  // the values by which a child names a row that is not restored
+  std::set<std::string> away_items_;  // those rows and files, and all that RowRules::ties adds
 };
 
 }  // namespace kembar::restore

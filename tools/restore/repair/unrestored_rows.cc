@@ -100,6 +100,7 @@ Result<UnrestoredRows> FindUnrestoredRows(client::NodeStubs* node, const std::st
   }
   DeletedAlong along(std::move(own));
   for (size_t first = 0, next = 1; first < deletions.size(); ++next) {
+    // ReadAround reads kStepsApartUs on both sides, so overlapping windows share a read.
     if (next < deletions.size() &&
         deletions[next].time_us - deletions[next - 1].time_us <= 2 * kStepsApartUs) {
       continue;

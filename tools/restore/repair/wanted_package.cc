@@ -51,8 +51,7 @@ class PackageHistoryReader {
     return found;
   }
 
-  // Returns the versions of one item, with payloads. A search of all packages is slow, so it comes
-  // last.
+  // The versions of one item, with payloads. A search of all packages is slow, so it comes last.
   Result<Versions> VersionsOf(const std::string& item) {
     Versions all;
     for (const std::string& package : {package_, std::string(kNoPackage)}) {
@@ -91,7 +90,9 @@ class PackageHistoryReader {
     return rows;
   }
 
-  // What was deleted last among the package's own items. `items` are these, as of `as_of`.
+  // What was deleted last among the package's own `items`, as of `as_of`. It drops what is no loss:
+  // reinserted rows, moves to other packages, migrations, and accepted clean-ups. Those come last,
+  // because other real losses around them make them count. DiscountMigrations sets `unseen`.
   Result<std::optional<Deletion>> OwnDeletion(const std::map<std::string, Versions>& items,
                                               const v1::AsOf& as_of) {
     std::vector<ItemChange> changes;
@@ -306,8 +307,7 @@ class WantedFinder {
     return documents_[document];
   }
 
-  // Takes the newest version up to the restore target and up to `last`, even if it was deleted
-  // since.
+  // Takes the newest version up to the restore target and `last`, even if it was deleted since.
   void AddRow(const std::string& item, const Versions& versions, uint64_t last) {
     const Version* const put = NewestPut(versions, AtIndex(std::min(last, rows_as_of_.index())));
     if (put == nullptr || wanted_.rows.contains(item)) return;
@@ -331,7 +331,8 @@ class WantedFinder {
     return {};
   }
 
-  // What another package has written into a row of a table of files is no state of ours.
+  // Marks each row of a table of files (it has `ties`) as `ended` if it was deleted since we had
+  // it. If another package has changed it, it is `taken`, and we want the version that we last had.
   Status NoteTakenNumbers() {
     RowRules& rules = wanted_.rules;
     RETURN_IF_ERROR(wanted_.takers->FollowNumbers(wanted_.before_rows, &rules));
@@ -392,7 +393,7 @@ class WantedFinder {
 
   Status AddDeleted() {
     ASSIGN_OR_RETURN(const auto deletion, reader_->OwnDeletion(own_, {}));
-    if (!deletion || !deletion->standing) return {};
+    if (!deletion || !deletion->standing) return {};  // nothing lost, or replaced by later work
     for (const ItemChange& change : deletion->items) {
       AddOwn(change.item, {change.index - 1, change.time_us});
       const auto detached = reader_->detached().find(change.item);
@@ -481,6 +482,8 @@ class WantedFinder {
                      here ? Result<Versions>(own->second) : reader_->VersionsOf(item));
     auto best = ChooseDocument(versions, stated, transit_, wanted_.takers->Held(item));
     std::string taker;
+    // `followed`: the path got another content after we lost it. `doubtful`: even `best` is that
+    // late, and no size or hash speaks for it. If the path has a taker, that content is not ours.
     if (best && (best->followed || best->doubtful)) {
       ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
       const std::string& now = versions[0].package;
@@ -490,7 +493,7 @@ class WantedFinder {
       if (!taker.empty()) wanted_.rules.taken[item] = taker;
     }
     if (!best || (best->doubtful && !taker.empty())) {
-      if (best) wanted_.rules.files_away.insert(item);
+      if (best) wanted_.rules.files_away.insert(item);  // so its rows stay away too
       found_.referenced.dangling.push_back(
           {package_, ShownItem(item), Msg("the log never had it")});
     } else if (const std::string& by = best->placed.document.source;
@@ -509,7 +512,7 @@ class WantedFinder {
   const history::CapturedDatabase* const captured_;  // null: the log holds no database
   const v1::AsOf rows_as_of_;                        // the end of the last transaction until as_of_
   const Transit transit_;
-  HeldUntil held_;  // until when the package had what is being added
+  HeldUntil held_;  // until when the package had what is being added; AddDeleted moves it back
   std::map<std::string, Versions> own_, outside_;
   std::map<std::string, std::vector<StatedFile>> documents_;
   std::set<std::pair<std::string, std::string>> numbers_;
@@ -533,6 +536,7 @@ Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHand
   ASSIGN_OR_RETURN(const auto own, reader.OwnDeletion(items, as_of));
   ASSIGN_OR_RETURN(const auto needed, reader.NeededDeletions(as_of));
   if (!own && needed.empty()) return std::optional<PackageDeletion>();
+  // What the package still needs outranks an own deletion that later work has replaced.
   Deletion deletion{.items = needed, .standing = true};
   if (own && (own->standing || needed.empty())) {
     deletion = *own;

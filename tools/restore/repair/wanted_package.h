@@ -2,6 +2,12 @@
 // wanted_package.h — reads from the log what a package has lost, and what its restore must bring
 // back (page 10 of the guide).
 //
+// A deletion is *whole* if it includes the package's own row, or leaves nothing. It is *standing*
+// if no later work has replaced its items, and *unseen* if the agent found it only by reading the
+// table again. A *number* is a value by which a row names a row in a table of files. An item is
+// *taken* if another package has reused its key or path. RowRules (repair.h) has the *ties*: for
+// each file, number or row of a table of files, the items that cannot come back without it.
+//
 // Thread-safety: none.
 #pragma once
 

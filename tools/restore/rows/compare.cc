@@ -56,6 +56,7 @@ struct ComparedTable {
 };
 
 TableFinding FindingOf(ComparedTable table) {
+  // Equally many missing and extra rows may be the same rows with other values or keys.
   if (table.sums && table.finding.missing == table.finding.extra)
     table.finding.columns_differing.merge(table.sums->Differing());
   return std::move(table.finding);
@@ -166,11 +167,13 @@ class Comparer {
     uint64_t done = 0;
     RETURN_IF_ERROR(ReadDatabase([&](ComparedTable* table, const sql::FoundRow& row) {
       ++table->finding.rows;
+      // Each row counts as identical until AddDiffering or AddExtra takes that back.
       ++table->finding.identical;
       if (progress_) progress_(++done, total);
       database_.Add(row.item, row.Sha256());
       return Status::Ok();
     }));
+    // If the sums that the caller began early have failed, the log is read once more.
     if (is_begun && !logged_->Wait().ok()) read_log();
     RETURN_IF_ERROR(logged_->Wait());
     for (const auto& [package, count] : logged_->rows_of_packages())

@@ -114,6 +114,8 @@ bool IsLeftOutFile(std::string_view start) {
 Status LeftOutFile::Begin() {
   struct stat there {};
   const bool exists = ::lstat(path_.c_str(), &there) == 0;
+  // Links, devices and pipes are opened as they are if they belong to us or to root. Anything else
+  // is written anew.
   const bool is_ours = exists && (there.st_uid == 0 || there.st_uid == ::geteuid());
   const bool follows = is_ours && S_ISLNK(there.st_mode);
   if (!is_ours || S_ISREG(there.st_mode)) {

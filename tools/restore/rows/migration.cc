@@ -194,6 +194,7 @@ class MigrationPlanner {
     }
   }
 
+  // A shape from the stream (`width` 0) lacks the columns' attnums. Its neighbours supply them.
   static void FindNumbers(ChangingTable* table) {
     std::vector<ShapeSpan>& all = table->stretches;
     const auto has_numbers = [](const ShapeSpan& one) { return one.shape.identity.width != 0; };
@@ -337,6 +338,7 @@ history::CapturedDatabase Migration::Fitted(history::CapturedDatabase captured) 
 }
 
 bool MovesRows(const TableShape& known, const TableShape& next) {
+  // Only a copy has a `storage`. The OID 0 means that the table's identity is not known.
   if (!next.storage.empty() || next.identity.table == 0 ||
       next.identity.table != known.identity.table)
     return false;

@@ -6,6 +6,10 @@
 // newer than any of them. A restore creates the tables of that SQL, so the rows are fitted to these
 // (docs/internals/capture.md). At other points nothing is fitted or read in addition.
 //
+// A *copy* is a table's record which says that the log has all its rows. A *mark* says that the
+// table awaits a copy, and is *open* until that comes. A *stretch* is a ShapeSpan. A table is
+// *moved* if its rows must be fitted, renamed or left out.
+//
 // Thread-safety: functions use the reader they are given.
 #pragma once
 
@@ -33,7 +37,7 @@ struct ShapeSpan {
 struct ChangingTable {
   std::vector<ShapeSpan> stretches;           // the oldest first
   std::optional<capture::TableShape> target;  // as the SQL creates it; unset: it does not
-  bool missed = false;                        // see TableIdentity
+  bool missed = false;                        // the agent could not record a change of a row
   uint64_t since = 0;                         // the record with which it began to change
 };
 

@@ -84,7 +84,8 @@ class TableFitter {
     return {};
   }
 
-  // `to_others` fit the row to each stretch. `doubt` is set if one may have it under another name.
+  // Whether another stretch has a newer record of this row. `to_others` fit the row to each
+  // stretch. `doubt` is set if one may have it under another name.
   bool IsOutdated(const ShapeSpan& own, const history::Version& version, const capture::Row& row,
                   const std::vector<capture::RowFit>& to_others, bool* doubt) const {
     for (size_t i = 0; i < written_.size(); ++i) {
@@ -110,6 +111,7 @@ class TableFitter {
     std::set<std::string> dropped;
     for (size_t i = 0; i < target.identity.columns.size() && !fit.by_name(); ++i) {
       const std::string& name = target.columns[i].name;
+      // `width` is the highest attnum that the table had by then. A higher one came later.
       if (target.identity.columns[i].number <= stretch.shape.identity.width && !fit.SourceOf(name))
         dropped.insert(name);
     }

@@ -20,6 +20,7 @@ Status TryInPool(postgres::Connection* connection, const SchemaObject& object, b
     refused = true;
     return Status();
   });
+  // Class 40 is "transaction rollback", which includes deadlocks.
   if (!done.ok() && !connection->sqlstate().starts_with("40")) return done;
   *made = done.ok() && !refused;
   return *made ? Status() : connection->Execute("ROLLBACK; BEGIN");

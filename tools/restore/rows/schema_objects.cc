@@ -68,6 +68,7 @@ Status Check(const Statement& statement) {
     return {Code::kDenied, Msg("{} has a value that pg_dump never writes", {kind})};
   }
   if (kind == "ALTER DATABASE" || kind == "ALTER ROLE") {
+    // The position of SET in ALTER ROLE r IN DATABASE current SET, or in ALTER ROLE r SET.
     const size_t set = SetsRoleInDatabase(statement) ? 6 : 3;
     const bool sets =
         words.size() > set + 1 && words[set] == "SET" &&

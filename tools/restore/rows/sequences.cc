@@ -48,7 +48,9 @@ constexpr char kFed[] = R"sql(
 
 struct FedColumn {
   TableName sequence, table;
-  std::string name, formula;  // see SequenceUsageOf
+  // `formula` is the default with "$1" for nextval(), or "$1" for an identity; empty: neither.
+  std::string name, formula;
+  // `highest` is the largest number that both the sequence and the column's type allow.
   int64_t increment = 1, highest = 0;
   bool numeric = false;
   bool unique = false;  // by itself, so its numbers cannot restart while the old rows stay
@@ -321,7 +323,8 @@ class SequenceContinuer {
     return {};
   }
 
-  // A margin takes at most half of the numbers that are left.
+  // Skips a margin of numbers that may have been used without a trace. It takes at most half of the
+  // numbers that are left, and none if fewer than kFreeMargin are left.
   Status AddMargin(const TableName& name) {
     const std::string sequence = postgres::QuoteTable(name);
     ASSIGN_OR_RETURN(const postgres::Value increment,
@@ -345,7 +348,7 @@ class SequenceContinuer {
   const history::CapturedDatabase& captured_;
   std::vector<postgres::TableInfo> tables_;
   SequenceHistories histories_;
-  uint64_t changes_ = 0;
+  uint64_t changes_ = 0;  // of rows, since the agent last read the sequences
 };
 
 // The value that a sequence at `last` needs for the written `rows` of this column. `then` is its

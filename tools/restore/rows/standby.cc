@@ -48,6 +48,7 @@ Result<uint64_t> StandbyIndex(postgres::Connection* connection, const std::strin
                 Msg("kembar-agent must have filled it; was it promoted already?"));
 }
 
+// `held`: `newest` is an incident's last good boundary, and a standby past it must first go back.
 Status WaitUntilInSync(postgres::Connection* connection, const history::TransactionBoundary& newest,
                        bool held, const PromoteOptions& options) {
   const client::Deadline deadline = client::Deadline::After(options.timeout);
@@ -74,6 +75,7 @@ Status WaitUntilInSync(postgres::Connection* connection, const history::Transact
 // the rights of an application that runs on the same server.
 Status CheckUnattendedRole(postgres::Connection* connection) {
   RETURN_IF_ERROR(CheckRole(connection));
+  // As in CheckRole, the rule holds only if this program connects with a certificate.
   if (OwnIdentity() == nullptr) return {};
   ASSIGN_OR_RETURN(
       const postgres::Value role,

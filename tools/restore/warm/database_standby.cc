@@ -32,7 +32,7 @@ bool IsRowBeforeItsSql(const std::string& sqlstate) {
          sqlstate == "23502";
 }
 
-// Counts the nights. Each begins at two in the morning, by this machine's clock.
+// Names the night, as YYYYMMDD. Each begins at two in the morning, by this machine's clock.
 int64_t NightNumber() {
   constexpr int64_t kNightBeginsUs = int64_t{2} * 3'600 * 1'000'000;
   int64_t day = 0;
@@ -309,6 +309,8 @@ class DatabaseStandby::Session {
   }
 
   Status Take(const history::Version& record) {
+    // A new epoch may follow a failover that has lost records. So the position must still be in the
+    // log, and a half-applied transaction is read again.
     if (record.epoch != epoch_) {
       ASSIGN_OR_RETURN(const std::optional<history::TransactionBoundary> here, FindPosition());
       resume_ = connection_->in_transaction() || !here;
@@ -358,7 +360,8 @@ class DatabaseStandby::Session {
     return more ? FinishUnlinking(connection_.get()) : Status();
   }
 
-  // Fills the database at the newest boundary, because schema changes come in bursts.
+  // Fills the database at the newest boundary, because schema changes come in bursts. It waits up
+  // to kSchemaWait for a boundary whose SQL fits its rows, and then fills it regardless.
   Status FillAnew(const Change change) {
     const auto patience = client::Deadline::After(kSchemaWait);
     standby_->on_note(!change.lacks_rows,

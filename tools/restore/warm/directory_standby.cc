@@ -212,7 +212,8 @@ class DirectoryStandby::Session {
     return client::ReadRecords(found_.node.get(), request, client::Deadline::Never(), take);
   }
 
-  // A file with a new record may rightly have another content.
+  // Lets the scrubber read on. A file with a new record may rightly have another content, so only
+  // the others are reported as damaged.
   void ReadAgain(const files::Tree& tree) {
     for (const std::string& path : reader_.Continue(tree, documents_, WallNs() / kSecondNs)) {
       if (!damaged_.insert(path).second || !changed_.insert(path).second) continue;
@@ -239,6 +240,7 @@ class DirectoryStandby::Session {
       const auto wanted = documents_.find(path);
       const files::PlacedDocument* const document =
           wanted == documents_.end() ? nullptr : &wanted->second;
+      // 0 makes the content of a damaged file be compared, whatever its size and time are.
       const uint64_t checked = damaged_.erase(path) > 0 ? 0 : claim.state().index;
       const StandbyFileAction task =
           StandbyFileActionFor(document, there.ok() ? &*there : nullptr, checked);
@@ -267,12 +269,13 @@ class DirectoryStandby::Session {
         others < gone.size() && (others == 0 || lost_ + held_.size() + others < limit.min);
     const bool confirmed = unlinkat(tree.root(), files::kConfirmFile, 0) == 0 || wanted;
     wanted_deletions_ -= std::min<uint64_t>(wanted_deletions_, gone.size());
-    // What was wanted at the start of the session is done now, as far as the log had it.
+    // Only the UINT64_MAX of NoteIncidents is that large. It holds for one pass.
     if (wanted_deletions_ > UINT32_MAX) wanted_deletions_ = coming_deletions_;
     if (gone.empty() && !confirmed) return {};
     const bool news = held_.empty();
     held_.merge(gone);
     const uint64_t all = documents_.size() + held_.size() + lost_;
+    // Moved files are no loss. To find them is costly, so that is done only above the limit.
     uint64_t lost = lost_ + held_.size();
     if (limit.IsExceeded(lost, all)) lost = lost_ + CountLost(held_, documents_);
     if (!confirmed && limit.IsExceeded(lost, all)) lost = lost_ + CountLostContents(tree);
@@ -363,6 +366,7 @@ class DirectoryStandby::Session {
     return {};
   }
 
+  // Notes in the claim that the records up to `index` are applied, except for `waiting` files.
   Status Stand(uint64_t index, files::StandbyClaim* claim) const {
     return claim->Write(
         {.index = index, .waiting = refused_.size() + held_.size(), .owner = Owner()});
@@ -474,7 +478,9 @@ class DirectoryStandby::Session {
   uint64_t last_good_ = 0;         // of the open incidents; 0: none is open
   bool goes_back_ = false;         // the directory may have versions after last_good_
   std::set<std::string> damaged_;  // the files that may have such a version, or damage
-  uint64_t wanted_deletions_ = 0;  // so many deletions need no confirmation here
+  // So many deletions need no confirmation here. UINT64_MAX: any number, because a person has
+  // closed an incident or accepted a loss since the claim's index.
+  uint64_t wanted_deletions_ = 0;
   uint64_t coming_deletions_ = 0;  // were accepted, and not all recorded when the session began
   std::set<std::string> changed_;  // paths that Apply must check
   // Files that cannot be written or deleted, with the reasons. They are retried regularly.

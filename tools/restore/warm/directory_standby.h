@@ -6,8 +6,9 @@
 // stays in the directory; the document is counted and tried again. If too many files were deleted
 // at once, an operator must confirm it, as at the source (source.h).
 //
-// After a crash, the standby does not read files whose size, mode and time are right, unless their
-// record is newer than the index in the claim.
+// The *claim* is the file .kembar-sink. It locks the directory, and has the index that the standby
+// has reached. After a crash, the standby does not read files whose size, mode and time are right,
+// unless their record is newer than that index.
 //
 // Thread-safety: only one call of Run may be active. Any thread may call status().
 #pragma once

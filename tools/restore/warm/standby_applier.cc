@@ -42,7 +42,9 @@ Result<bool> DatabaseStandby::Applier::Apply(const history::Version& record, con
   const bool put = !record.deleted;
   // SQL counts only if the capture itself has appended it.
   const bool sql = put && record.source == captured_.boundary.source;
-  // Only a filling fits rows. The copy that ends a migration also deletes rows by former names.
+  // `moved`: the last filling has fitted this table's rows to a migration, and only a filling can
+  // do that. New rows of a `current` table need no fitting. The copy that ends a migration also
+  // deletes rows by former names.
   const bool moved = migration_.moved.contains(name.table);
   switch (name.kind) {
     case ItemKind::kRow:
@@ -99,6 +101,7 @@ Status DatabaseStandby::Applier::AddRows() {
 Status DatabaseStandby::Applier::ChangeLargeObject(const history::Version& part,
                                                    const ItemName& name) {
   const std::string oid = name.key.substr(0, name.key.find('/'));
+  // The key is "OID/N" for part N. The deletion of part 0 deletes the object.
   if (part.deleted && name.key.ends_with("/0")) {
     unlinked_.insert(oid);
     return EmptyLargeObject(connection_, oid);
@@ -115,7 +118,7 @@ bool DatabaseStandby::Applier::ChangeTable(const TableName& name, const std::str
   };
   const auto moves = [&](const auto& known) { return MovesRows(known.second, *shape); };
   if (std::ranges::any_of(captured_.tables, moves)) return true;
-  // The agent has not read this new table yet. Its SQL comes with the rows.
+  // `storage` is empty until the agent has read the table. A new table's SQL comes with its rows.
   const bool unread = shape->storage.empty() && !captured_.tables.contains(name);
   // The SQL may have come first, and the database was filled from it.
   if (!unread && !has(captured_.tables) && !has(made_)) return true;

@@ -31,7 +31,7 @@ void StandbyScrubber::Plan(const files::Tree& tree, const Documents& documents,
 
 Status StandbyScrubber::NoteRestored(const files::Tree& tree, const Document& document,
                                      bool written, int64_t now_s) {
-  if (files::IsOwnFile(document.path)) return {};
+  if (files::IsOwnFile(document.path)) return {};  // Plan's scan has none of these either
   const Result<files::FileFacts> facts = tree.Stat(document.path);
   if (written && facts.ok() && LooksRestored(*facts, document)) {
     notes_->Note(files::MarkOfFile(document.path, document.sha256, *facts), {now_s});
@@ -53,6 +53,7 @@ void StandbyScrubber::OpenNext(const files::Tree& tree, const Documents& documen
   const files::CheckMark mark = files::MarkOfFile(document.path, document.sha256, *facts);
   const files::FileCheck check = notes_->Find(mark);
   if (!check.IsDue(now_s)) return;
+  // A file that was never proven may be only in the page cache, so it is synced before the read.
   reading_.emplace(Reading{document.path, document.sha256, mark,
                            files::DropFromCache(tree, document.path, /*sync=*/check.time_s == 0),
                            std::move(reader)});
@@ -72,6 +73,7 @@ std::vector<std::string> StandbyScrubber::Continue(const files::Tree& tree,
     const bool equal = chunk.ok() && reading_->reader.Finish() == reading_->sha256;
     const bool same_file = files::MarkOfFile(reading_->path, reading_->sha256,
                                              reading_->reader.facts()) == reading_->mark;
+    // Anything less than a proof sets the time to 0, so the file is not trusted and is due again.
     notes_->Note(reading_->mark, {equal && same_file && reading_->synced.ok() ? now_s : 0});
     if (chunk.ok() ? !equal : chunk.status().code() == Code::kIo) damaged.push_back(reading_->path);
     reading_.reset();
