@@ -327,7 +327,7 @@ class Handshake {
 
   Status Run(const TlsTexts& own) {
     RETURN_IF_ERROR(Prepare(own));
-    const Status shaken = Drive([this] { return SSL_connect(ssl_.get()); });
+    Status shaken = Drive([this] { return SSL_connect(ssl_.get()); });
     if (shown_.empty()) return shaken;
     RETURN_IF_ERROR(verdict_);
     RETURN_IF_ERROR(shaken);

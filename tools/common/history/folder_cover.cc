@@ -176,6 +176,7 @@ Result<std::vector<FolderCover>> CountCover(LogReader* log, const std::string& f
     ++(cover == FileCover::kNeeded ? counts.needed : counts.covered);
   }
   std::vector<FolderCover> folders;
+  folders.reserve(by_name.size());
   for (const auto& [name, counts] : by_name)
     folders.push_back({name, counts.covered, counts.needed});
   std::ranges::stable_sort(folders, std::greater(),
