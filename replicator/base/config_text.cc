@@ -93,6 +93,12 @@ std::string SizeText(uint64_t bytes) {
 std::string Quoted(std::string_view text) {
   std::string out = "\"";
   for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if ((byte < 0x20 && c != '\t') || byte == 0x7f) {
+      constexpr std::string_view kDigits = "0123456789abcdef";
+      out.append("\\u00").append({kDigits[byte / 16], kDigits[byte % 16]});
+      continue;
+    }
     if (c == '"' || c == '\\') out += '\\';
     out += c;
   }

@@ -227,6 +227,12 @@ TEST(ConfigText, ANameIsNoLoopbackAddress) {
     EXPECT_FALSE(IsLoopback(other)) << other;
 }
 
+TEST(ConfigText, AQuotedLineBreakIsRefusedForItsCauseAndIsNoSyntaxError) {
+  EXPECT_EQ(Quoted("a\"b\\c\nd\x7f"), R"("a\"b\\c\u000ad\u007f")");
+  const std::string error = ErrorOf("[node]\nname = \"tebo\"\ndata = " + Quoted("/a\nb") + "\n");
+  EXPECT_NE(error.find("contains a control character"), error.npos) << error;
+}
+
 TEST(ConfigText, ReadsAddresses) {
   EXPECT_EQ(ParseHostPort("tebo.go.id:7401")->host, "tebo.go.id");
   EXPECT_EQ(ParseHostPort("[::1]:7401")->host, "::1");
