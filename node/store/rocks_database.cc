@@ -348,16 +348,19 @@ Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions 
 Status RocksDatabase::OpenRocks() {
   const Msg doing = Msg("open data directory");
   const bool peeks = options_.use == DatabaseUse::kPeek;
-  const Result<rocksdb::WALRecoveryMode> mode =
-      peeks || options_.salvage ? rocksdb::WALRecoveryMode::kPointInTimeRecovery
-                                : CheckWals(dir()).Prepend(Msg("{} {}", {doing, dir()}));
-  if (mode.status().code() == Code::kCorrupt) {
-    return mode.status()
+  const bool is_strict = !peeks && !options_.salvage;
+  const Result<std::vector<TornWrite>> torn =
+      is_strict ? CheckWals(dir()).Prepend(Msg("{} {}", {doing, dir()})) : std::vector<TornWrite>();
+  if (torn.status().code() == Code::kCorrupt) {
+    return torn.status()
         .WithHint(Msg("check the disk, then {}", {options_.damage_hint}))
         .Because(options_.damage_cause);
   }
+  RETURN_IF_ERROR(torn.status());
   rocksdb::DBOptions options = OptionsOf(options_);
-  ASSIGN_OR_RETURN(options.wal_recovery_mode, mode);
+  options.wal_recovery_mode = is_strict && torn->empty()
+                                  ? rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords
+                                  : rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   if (!peeks) options.wal_filter = &continuity_;
   open_files_ = std::make_shared<OpenFiles>(WithZerosForCutEnds(options_.env->GetFileSystem()));
   env_ = rocksdb::NewCompositeEnv(open_files_);
@@ -392,6 +395,9 @@ Status RocksDatabase::OpenRocks() {
         .Because(options_.damage_cause);
   }
   RETURN_IF_ERROR(Map(status, doing));
+  if (options_.use == DatabaseUse::kWrite) {
+    for (const TornWrite& write : *torn) RETURN_IF_ERROR(CutOff(write));
+  }
   for (size_t i = 0; i < options_.families.size(); ++i) {
     families_[options_.families[i]] = handles_[i];
   }

@@ -6,12 +6,14 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <set>
 #include <utility>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/msg.h"
 
@@ -230,7 +232,7 @@ class ZeroAheadFiles final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
+Result<std::vector<TornWrite>> CheckWals(const std::string& dir) {
   std::set<std::pair<size_t, std::string>> files;  // by length first, because names are numbers
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
@@ -238,9 +240,9 @@ Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
     files.emplace(entry.path().native().size(), entry.path());
   }
   if (error) return Status(Code::kIo, Msg("list {}: {}", {dir, ErrnoMsg(error.value())}));
-  // A recovery begins a new file, and deletes the torn one afterwards. It may crash in between.
+  // A recovery begins a new file, and CutOff comes afterwards. It may crash in between.
   // So the files are read from the newest on, and one may be torn only if no newer one has data.
-  auto mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  std::vector<TornWrite> torn;
   bool data_follows = false;
   for (auto newest = files.rbegin(); newest != files.rend(); ++newest) {
     ASSIGN_OR_RETURN(const Scanner file, ScanWal(newest->second));
@@ -250,10 +252,19 @@ Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
           Msg("write-ahead log {} is damaged at byte {}, and a crash cannot have caused that",
               {newest->second, file.damaged_at()}));
     }
-    if (!file.whole()) mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+    if (!file.whole()) torn.push_back({newest->second, file.damaged_at()});
     data_follows = data_follows || file.has_data();
   }
-  return mode;
+  return torn;
+}
+
+Status CutOff(const TornWrite& torn) {
+  const Fd file(::open(torn.path.c_str(), O_WRONLY | O_CLOEXEC));
+  // RocksDB has deleted it. A power cut must not bring it back.
+  if (!file.ok() && errno == ENOENT) return SyncParentDirectory(torn.path);
+  if (!file.ok() || ::ftruncate(file.get(), static_cast<off_t>(torn.offset)) != 0)
+    return SystemError(Msg("cut {}", {torn.path}));
+  return ::fsync(file.get()) == 0 ? Status() : SystemError(Msg("sync {}", {torn.path}));
 }
 
 rocksdb::WalFilter::WalProcessingOption WalContinuity::LogRecordFound(

@@ -3,19 +3,24 @@
 #pragma once
 
 #include <rocksdb/env.h>
-#include <rocksdb/options.h>
 #include <rocksdb/wal_filter.h>
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "replicator/base/status.h"
 
 namespace kembar {
 
+struct TornWrite {
+  std::string path;
+  uint64_t offset = 0;  // where it begins
+};
+
 // Reads all write-ahead logs in `dir` before RocksDB does, to distinguish a torn last write from
-// damage, and returns the mode in which RocksDB must recover them. Nobody may be writing. kCorrupt
-// names file and offset.
+// damage. If it returns any, RocksDB must recover with kPointInTimeRecovery. Nobody may be writing.
+// kCorrupt names file and offset.
 //
 // A crash may leave the last write that has data torn. It is then cut short, or pages of it are
 // missing and read as zeros, because the disk may store pages in any order. This write was never
@@ -31,7 +36,11 @@ namespace kembar {
 //
 // The format read here (blocks of 32 KiB of checksummed fragments) is that of RocksDB with
 // recycle_log_file_num = 0 and wal_compression off.
-Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir);
+Result<std::vector<TornWrite>> CheckWals(const std::string& dir);
+
+// Call it after the recovery, and before the first new write. RocksDB 7.8 keeps a file from which
+// it has recovered nothing, and a torn write that newer ones follow would count as damage.
+Status CutOff(const TornWrite& torn);
 
 // Refuses a write-ahead log in which a batch is missing. RocksDB itself would skip zeros or a lost
 // file and replay what follows. Each batch states its sequence number, so a gap shows.

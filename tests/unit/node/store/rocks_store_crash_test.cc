@@ -47,11 +47,11 @@ class DamagedWal : public testing::Test {
   void Fill(const std::vector<size_t>& payloads) {
     auto store = RocksStore::Open(CrashOptions(original()));
     ASSERT_OK(store);
-    const std::string file = OnlyWal(original());
     // Noise keeps its size when it is compressed.
     for (size_t payload : payloads) {
       ASSERT_OK(WriteOne(**store, log_.Append({Put("a", "b", Noise(payload, payload))})));
     }
+    const std::string file = OnlyWal(original());
     crashed_ = BytesOfFile(file);
     store->reset();
     wal_ = BytesOfFile(file);
@@ -118,6 +118,17 @@ TEST_F(DamagedWal, ATornLastWriteIsDropped) {
   for (size_t size = start_[2]; size < wal_.size(); size += 19) {
     EXPECT_EQ(Recovered(wal_.substr(0, size)), 2u) << size;
   }
+}
+
+TEST_F(DamagedWal, ATornWriteThatIsTheOnlyOneOfItsFileDoesNotStopTheStartAfterNext) {
+  {
+    auto store = RocksStore::Open(CrashOptions(original()));
+    ASSERT_OK(store);
+    ASSERT_OK(WriteOne(**store, log_.Append(Puts(1))));
+  }
+  Fill({3000});  // its start moves the first record into a table
+  EXPECT_EQ(Recovered(wal_.substr(0, start_[0] + 1500)), 1u);
+  EXPECT_EQ(Recovered(Zeroed(crashed_, 1024, 512)), 1u);
 }
 
 TEST_F(DamagedWal, ASecondCrashBeforeTheTornFileIsDeletedNeedsNoPerson) {
