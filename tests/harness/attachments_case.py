@@ -73,8 +73,11 @@ class AttachmentsCase(CaptureTest, DocumentsCase):
                  ", ".join(f"({number * 100 + package}, {package}, {number})" for package in packages))
 
     def wait_rows_and_files(self):
+        """Until both sites have them. A file's contents follow its record, and meanwhile its package is at risk."""
         self.wait_captured(self.agent)
         self.identical(self.cluster)
+        wait_for("the files' contents at both sites",
+                 lambda: all(package["state"] != "at-risk" for package in self.cluster.packages()))
 
     def wait_packages(self, states, seconds=60, poll_s=0.2):
         """`states` are those of the packages 1, 2, 3… Both sites must say them, and count them."""
