@@ -35,8 +35,17 @@ class LargeTable(CaptureTest):
         self.check_audit()
         self.check_rewritten_table("v", copies=3, corrections=5)
         self.check_rewritten_table("id", copies=4, corrections=10)
-        self.assertIn("5 rows have left the database", self.agent.log_tail())
+        self.check_that_no_row_is_missed()
         self.check_comparison()
+
+    def check_that_no_row_is_missed(self):
+        """Five keys are gone, but their rows go on under other keys."""
+        def counted():
+            note = self.agent.tail.update().json("office/postgres/epns/unseen-deletions")
+            return note and note["suspect"]["counted"] and note
+
+        self.assertEqual(wait_for("the count of the gone rows", counted, 120)["rows"], 0)
+        self.assertNotIn("left the database", self.agent.log_tail())
 
     def check_audit(self):
         server, admin = self.server, self.server.admin
