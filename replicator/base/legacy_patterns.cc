@@ -523,6 +523,9 @@ constexpr RewordedPattern kRewordedPatterns[] = {
 };
 
 constexpr RewordedPattern kCorrectedPatterns[] = {
+    {"if this server has just joined a site, wait until the log arrives from there; otherwise "
+     "create one with kembarctl log create",
+     "create one with kembarctl log create"},
     {"A bid has rows and files, but Kembar receives only one of the two. Either SPSE cannot write "
      "the other half, or it has moved to another database or folder, which has no second copy. The "
      "recovery point has gone back to before the first such bid.",

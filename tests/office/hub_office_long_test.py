@@ -11,7 +11,7 @@ import re
 import threading
 
 from application import Application, file_sums, row_sums
-from cluster import main, say
+from cluster import main, say, wait_for
 from guide import Reader, install_command
 from office import DebianPostgres
 from printed import MOVE, printed
@@ -141,6 +141,7 @@ class HubOfficeTest(RedmineTest):
         RedminePostgres().install(self.tebo)
         Terminal(self.tebo, install_command("Debian 12")).finish()
         distrust = self.join(self.tebo, self.invite, self.init, replaces=True)
+        wait_for("the log to arrive", lambda: "no log yet" not in self.tebo.try_shell("kembarctl status").err, 60)
         self.enter_receivers(self.tebo)
         self.assert_safe_now(self.tebo)
         self.application.add_issue([1_500_000])  # the takeover must wait for it

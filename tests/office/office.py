@@ -226,7 +226,9 @@ class OfficeTest(unittest.TestCase):
         self.assert_unharmed()
 
     def status(self, server):
-        return json.loads(server.try_shell("kembarctl --output json status").out)
+        done = server.try_shell("kembarctl --output json status")
+        self.assertTrue(done.out, f"{server.name}: {done}")
+        return json.loads(done.out)
 
     def alarms(self, server):
         """The severity of each alarm, by its id."""

@@ -472,7 +472,8 @@ Result<std::string> Cluster::ResolveLog(const std::string& wanted) const {
   if (!wanted.empty()) RETURN_IF_ERROR(CheckWholeHubAnswered(nodes_, wanted));
   if (logs.empty()) {
     return Status(Code::kNotFound, Msg("there is no log yet"),
-                  Msg("create one with kembarctl log create"));
+                  Msg("if this server has just joined a site, wait until the log arrives from "
+                      "there; otherwise create one with kembarctl log create"));
   }
   if (!wanted.empty()) {
     return Status(Code::kNotFound, Msg("there is no log {}", {wanted}),
