@@ -36,7 +36,7 @@ class RedmineRehearsalTest(RedmineRunbookTest):
                                  + printed(INSTALL, "kembarctl takeover --rehearse"))
         rehearsal.expect("Type yes or no: ")
         say(rehearsal.shown)
-        self.assertRegex(" ".join(rehearsal.shown.split()), r"tender issues/\d+ \(Pembangunan .*its document .*\.pdf")
+        self.assertRegex(" ".join(rehearsal.shown.split()), r"tender issues/\d+ Pembangunan .*its document .*\.pdf")
         self.give_passwords("jambi", rehearsal.shown)
         trial = Redmine(self.jambi, RedminePostgres.programs)
         trial.bids, trial.uploads = copy.deepcopy(office.bids), 9000
