@@ -3,9 +3,11 @@
 
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "node/chunks/bucket_packs.h"
+#include "node/chunks/local_packs.h"
 #include "node/engine/engine.h"
 #include "node/objects/bucket.h"
 #include "node/service/log.h"
@@ -61,13 +63,28 @@ Result<std::unique_ptr<BlobStore>> OpenChunksOf(const NodeConfig& config, BlobSt
   return blobs;
 }
 
-// A node that starts without a folder makes a new one, and can then take no other. One that has
-// left the bucket has its packs on the disk.
-Status CheckNoFolderWaits(const NodeConfig& config, ObjectStore* bucket) {
+// It only reads, because the node may be running.
+std::optional<PackId> OldestSealedPack(const std::string& dir) {
+  std::optional<PackId> oldest;
   std::error_code error;
-  if (!std::filesystem::is_empty(config.data + "/blobs" + kPacksFolder, error) && !error) return {};
+  for (std::filesystem::recursive_directory_iterator it(dir, error), end; !error && it != end;
+       it.increment(error)) {
+    const Result<PackId> pack = PackOfPath(it->path().lexically_relative(dir).native());
+    if (pack.ok() && (!oldest || pack->number < oldest->number)) oldest = *pack;
+  }
+  return oldest;
+}
+
+// A node that starts without a folder makes a new one, and can then take no other. One that has
+// left the bucket has that folder's packs on its disk. A new server has at most packs of its own.
+Status CheckNoFolderWaits(const NodeConfig& config, ObjectStore* bucket) {
   ASSIGN_OR_RETURN(const std::string folder, FindFolderOfNode(config.name, bucket));
   if (folder.empty()) return {};
+  if (const auto pack = OldestSealedPack(config.data + "/blobs" + kPacksFolder)) {
+    const Status found =
+        bucket->Get({PrefixOfFolder(folder) + KeyOfPack(*pack)}, {.size = 1}).status();
+    if (found.code() != Code::kNotFound) return found;
+  }
   return Status(
              Code::kPrecondition,
              Msg("the bucket has the documents of an earlier server of {}. Take its folder before "

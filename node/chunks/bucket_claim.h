@@ -31,6 +31,8 @@ inline constexpr char kBucketFile[] = "/bucket";  // in the data directory
 // the keys that begin like the pack's also erases its table.
 inline constexpr std::string_view kTableEnding = ".toc";
 
+// What the keys of a node's packs begin with.
+inline std::string PrefixOfFolder(const std::string& folder) { return "packs/" + folder + "/"; }
 // The key of a pack inside the folder: "LOG/NUMBER.pack". LOG has "_XX" for each byte that is
 // neither a letter nor a digit.
 std::string KeyOfPack(const PackId& pack);
@@ -57,7 +59,7 @@ class BucketClaim {
   // False: the node has never reached its bucket, so nothing of it is there.
   bool made() const;
   // What the keys of its packs begin with: "packs/FOLDER/".
-  std::string prefix() const { return "packs/" + folder_ + "/"; }
+  std::string prefix() const { return PrefixOfFolder(folder_); }
 
   // Whether the bucket gave a version to the last token. Only for the thread of Renew.
   bool keeps_versions() const { return !version_.empty(); }
