@@ -156,7 +156,8 @@ class CommitteeInBrowser(AttachmentsCase):
         lost = time.time()
         wait_for("jambi to notice", lambda: "utama tidak merespons" in self.cluster["jambi"].get("/")[1])
         self.log_in(self.cluster["jambi"])
-        self.assertIn("2 tender sedang berjalan, senilai Rp 24.125.400.000", self.look("critical"))
+        self.assertRegex(self.look("critical"), r"(?s)Data SPSE setelah .* mungkin hilang\. 1 tender kekurangan file\."
+                         rf".*{CODE} Pembangunan Jembatan Sungai Alai\s+Dinas PUPR\s+1 file")
         self.browser.follow("Berita Acara Gangguan")
         self.look("disturbance")
         self.assertIn("Seluruhnya 2 paket, senilai Rp 24.125.400.000.", self.print_page("disturbance"))
