@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <ctime>
 #include <vector>
 
 #include "node/view/follower.h"
@@ -267,6 +268,13 @@ TEST(PackageCounter, NamesTheLogsThatItHasNotLookedAt) {
 TEST(PackageCounter, RestsAfterEveryCount) {
   using Clock = std::chrono::steady_clock;
   constexpr int kFactor = 20;
+  // The rest follows the CPU time of a count. On a busy machine, the clock shows much more.
+  constexpr std::chrono::milliseconds kCost(2);
+  const auto cpu_time = [] {
+    timespec used{};
+    EXPECT_EQ(::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used), 0);
+    return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+  };
   TestNode node("tebo", nullptr);
   ASSERT_OK(node.engine->Start());
   for (const char* log : {"a", "b", "c"}) {
@@ -281,8 +289,7 @@ TEST(PackageCounter, RestsAfterEveryCount) {
   options.pause_factor = kFactor;
   options.documents = [&](const std::string&) {
     const Clock::time_point begin = Clock::now();
-    while (Clock::now() - begin < std::chrono::milliseconds(2))
-      continue;  // a count that takes time
+    for (const auto before = cpu_time(); cpu_time() - before < kCost;) continue;
     std::lock_guard lock(mutex);
     counts.emplace_back(begin, Clock::now());
     return DocumentsHere{.checked_to = counts.size()};  // so each log is counted in each round
@@ -303,8 +310,7 @@ TEST(PackageCounter, RestsAfterEveryCount) {
   counter.Stop();
   follower.Stop();
   for (size_t i = 4; i < 9; ++i) {  // verdicts wait for the first three, so no rest follows those
-    const auto took = counts[i - 1].second - counts[i - 1].first;
-    EXPECT_GE(counts[i].first - counts[i - 1].second, kFactor * took) << i;
+    EXPECT_GE(counts[i].first - counts[i - 1].second, kFactor * kCost) << i;
   }
 }
 
