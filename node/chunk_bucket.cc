@@ -81,8 +81,7 @@ Status CheckNoFolderWaits(const NodeConfig& config, ObjectStore* bucket) {
   ASSIGN_OR_RETURN(const std::string folder, FindFolderOfNode(config.name, bucket));
   if (folder.empty()) return {};
   if (const auto pack = OldestSealedPack(config.data + "/blobs" + kPacksFolder)) {
-    const Status found =
-        bucket->Get({PrefixOfFolder(folder) + KeyOfPack(*pack)}, {.size = 1}).status();
+    Status found = bucket->Get({PrefixOfFolder(folder) + KeyOfPack(*pack)}, {.size = 1}).status();
     if (found.code() != Code::kNotFound) return found;
   }
   return Status(
