@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "node/chunks/bucket_packs.h"
 #include "node/chunks/local_packs.h"
@@ -63,14 +64,10 @@ Result<std::unique_ptr<BlobStore>> OpenChunksOf(const NodeConfig& config, BlobSt
   return blobs;
 }
 
-// It only reads, because the node may be running.
-std::optional<PackId> OldestSealedPack(const std::string& dir) {
+std::optional<PackId> OldestSealedPack(const std::vector<PackInfo>& packs) {
   std::optional<PackId> oldest;
-  std::error_code error;
-  for (std::filesystem::recursive_directory_iterator it(dir, error), end; !error && it != end;
-       it.increment(error)) {
-    const Result<PackId> pack = PackOfPath(it->path().lexically_relative(dir).native());
-    if (pack.ok() && (!oldest || pack->number < oldest->number)) oldest = *pack;
+  for (const PackInfo& pack : packs) {
+    if (pack.sealed && (!oldest || pack.id.number < oldest->number)) oldest = pack.id;
   }
   return oldest;
 }
@@ -80,7 +77,8 @@ std::optional<PackId> OldestSealedPack(const std::string& dir) {
 Status CheckNoFolderWaits(const NodeConfig& config, ObjectStore* bucket) {
   ASSIGN_OR_RETURN(const std::string folder, FindFolderOfNode(config.name, bucket));
   if (folder.empty()) return {};
-  if (const auto pack = OldestSealedPack(config.data + "/blobs" + kPacksFolder)) {
+  ASSIGN_OR_RETURN(const auto packs, ListPackFiles(config.data + "/blobs" + kPacksFolder));
+  if (const auto pack = OldestSealedPack(packs)) {
     Status found = bucket->Get({PrefixOfFolder(folder) + KeyOfPack(*pack)}, {.size = 1}).status();
     if (found.code() != Code::kNotFound) return found;
   }

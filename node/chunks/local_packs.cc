@@ -58,27 +58,12 @@ class LocalPacks final : public PackStore {
   explicit LocalPacks(std::string dir) : dir_(std::move(dir)) {}
 
   Status Load() {
-    namespace fs = std::filesystem;
     if (::mkdir(dir_.c_str(), 0700) != 0 && errno != EEXIST)
       return SystemError(Msg("create {}", {dir_}));
     RETURN_IF_ERROR(SyncParentDirectory(dir_));
-    std::error_code error;
-    fs::recursive_directory_iterator at(dir_, fs::directory_options::follow_directory_symlink,
-                                        error);
-    for (; !error && at != fs::recursive_directory_iterator(); at.increment(error)) {
-      if (at.depth() == 0) continue;
-      at.disable_recursion_pending();
-      std::string path = at->path().parent_path().filename() / at->path().filename();
-      const bool sealed = !path.ends_with(kOpenEnding);
-      if (!sealed) path.replace(path.size() - kOpenEnding.size(), path.npos, kSealedEnding);
-      const Result<PackId> pack = PackOfPath(path);
-      if (!pack.ok()) continue;
-      const uint64_t bytes = at->file_size(error);
-      if (error) return FileError(Msg("look at {}", {at->path().string()}), error);
-      // A copy of a running node may have a pack under both names. The sealed one is complete.
-      if (sealed || ::access(SealedPath(*pack).c_str(), F_OK) != 0) Note({*pack, bytes, sealed});
-    }
-    return error ? FileError(Msg("list {}", {dir_}), error) : Status();
+    ASSIGN_OR_RETURN(const std::vector<PackInfo> packs, ListPackFiles(dir_));
+    for (const PackInfo& pack : packs) Note(pack);
+    return {};
   }
 
   // A failed write is undone, so that the pack ends where the caller believes and a full disk can
@@ -262,6 +247,35 @@ Result<std::unique_ptr<PackStore>> OpenLocalPacks(const std::string& dir) {
   auto packs = std::make_unique<LocalPacks>(dir);
   RETURN_IF_ERROR(packs->Load());
   return std::unique_ptr<PackStore>(std::move(packs));
+}
+
+Result<std::vector<PackInfo>> ListPackFiles(const std::string& dir) {
+  namespace fs = std::filesystem;
+  std::vector<PackInfo> packs;
+  std::error_code error;
+  fs::recursive_directory_iterator at(dir, fs::directory_options::follow_directory_symlink, error);
+  if (error == std::errc::no_such_file_or_directory) return packs;
+  for (; !error && at != fs::recursive_directory_iterator(); at.increment(error)) {
+    if (at.depth() == 0) continue;
+    at.disable_recursion_pending();
+    std::string path = at->path().parent_path().filename() / at->path().filename();
+    const bool sealed = !path.ends_with(kOpenEnding);
+    if (!sealed) path.replace(path.size() - kOpenEnding.size(), path.npos, kSealedEnding);
+    const Result<PackId> pack = PackOfPath(path);
+    if (!pack.ok()) continue;
+    const uint64_t bytes = at->file_size(error);
+    // A running node may have sealed or deleted it meanwhile. A broken link is an error.
+    if (std::error_code ignored;
+        error == std::errc::no_such_file_or_directory && !fs::is_symlink(at->path(), ignored)) {
+      continue;
+    }
+    if (error) return FileError(Msg("look at {}", {at->path().string()}), error);
+    // A copy of a running node may have a pack under both names. The sealed one is complete.
+    if (sealed || ::access((fs::path(dir) / path).c_str(), F_OK) != 0)
+      packs.push_back({*pack, bytes, sealed});
+  }
+  if (error) return FileError(Msg("list {}", {dir}), error);
+  return packs;
 }
 
 std::string PackPath(const PackId& pack) { return PackStemOf(pack).append(kSealedEnding); }

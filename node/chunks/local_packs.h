@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "node/chunks/pack_store.h"
 
@@ -13,6 +14,8 @@ namespace kembar {
 
 // Creates the directory if it is missing. Files with other names are left alone.
 Result<std::unique_ptr<PackStore>> OpenLocalPacks(const std::string& dir);
+// Only reads, so the node may be running. A missing directory has no packs.
+Result<std::vector<PackInfo>> ListPackFiles(const std::string& dir);
 
 // "LOG/NUMBER.pack". NUMBER has 16 hexadecimal digits. LOG has "%XX" for each unusual byte.
 std::string PackPath(const PackId& pack);

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <limits>
 
+#include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 
 namespace kembar {
@@ -95,8 +96,7 @@ std::string Quoted(std::string_view text) {
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if ((byte < 0x20 && c != '\t') || byte == 0x7f) {
-      constexpr std::string_view kDigits = "0123456789abcdef";
-      out.append("\\u00").append({kDigits[byte / 16], kDigits[byte % 16]});
+      out.append("\\u00").append(ToHex({&c, 1}));
       continue;
     }
     if (c == '"' || c == '\\') out += '\\';

@@ -35,6 +35,25 @@ TEST(LocalPacksTest, NoNameOfALogLeavesTheDirectory) {
   EXPECT_TRUE(LocalPackMaker::Open(dir.path() + "/packs")->ListLocal() == packs->ListLocal());
 }
 
+TEST(LocalPacksTest, AListingChangesNothingAndHidesNoError) {
+  const TempDir dir;
+  const std::string folder = dir.path() + "/packs";
+  EXPECT_THAT(*ListPackFiles(folder), ::testing::IsEmpty());
+  EXPECT_FALSE(std::filesystem::exists(folder));
+
+  std::filesystem::create_directories(folder + "/tebo");
+  PutFile(folder + "/tebo/0000000000000001.pack", "whole");
+  PutFile(folder + "/tebo/0000000000000001.open.pack", "who");
+  PutFile(folder + "/tebo/0000000000000002.open.pack", "x");
+  EXPECT_THAT(*ListPackFiles(folder),
+              ::testing::UnorderedElementsAre(PackInfo{{"tebo", 1}, 5, true},
+                                              PackInfo{{"tebo", 2}, 1, false}));
+
+  EXPECT_FALSE(ListPackFiles(folder + "/tebo/0000000000000001.pack").ok());
+  std::filesystem::create_symlink("unmounted", folder + "/tebo/0000000000000003.pack");
+  EXPECT_FALSE(ListPackFiles(folder).ok());
+}
+
 class PackLayoutTest : public ::testing::Test {
  protected:
   void Add(const std::string& chunk) {
