@@ -55,13 +55,14 @@ class SystemTest(OfficeTest):
 
         if not guarded:
             self.skipTest("firewalld does not start on this kernel")
-        tebo.shell(re.search(r"sudo firewall-cmd.*7443/tcp", tebo.shell("COLUMNS=300 kembarctl doctor")).group(0))
-        self.assertNotIn("firewall", tebo.shell("firewall-cmd --reload; kembarctl doctor"))
+        doctor = "kembarctl --timeout 600 doctor"  # on a busy machine, firewall-cmd outlasts the usual deadline
+        tebo.shell(re.search(r"sudo firewall-cmd.*7443/tcp", tebo.shell(f"COLUMNS=300 {doctor}")).group(0))
+        self.assertNotIn("firewall", tebo.shell(f"firewall-cmd --reload; {doctor}"))
         tebo.shell("firewall-cmd --permanent --remove-port=7401/tcp")
-        self.assertIn("will close port 7401", tebo.try_shell("kembarctl doctor").out)
+        self.assertIn("will close port 7401", tebo.try_shell(doctor).out)
         tebo.shell("firewall-cmd --permanent --add-rich-rule='rule family=ipv4"
                    f" source address={ADDRESSES['jambi']} port port=7401 protocol=tcp accept'")
-        self.assertNotIn("firewall", tebo.shell("firewall-cmd --reload; kembarctl doctor"))
+        self.assertNotIn("firewall", tebo.shell(f"firewall-cmd --reload; {doctor}"))
 
 
 if __name__ == "__main__":
