@@ -108,7 +108,9 @@ class Upgrade(VanishedCase):
         self.sql("DROP TABLE tawaran; CREATE TABLE tawaran (id serial PRIMARY KEY, paket_id int, harga numeric)")
         self.cluster.ctl("incident", "expect", "--for", "1h")
         self.check_goes_on()
-        self.assertEqual(times_said(self.agent, "449 rows have left the database"), 1)
+        wait_for("the count of gone rows", lambda: times_said(self.agent, "rows have left the database"))
+        # The one new row has the key of an old one, but belongs to another package.
+        self.assertEqual(times_said(self.agent, "450 rows have left the database"), 1)
 
     def check_losses(self, accident):
         self.sql("UPDATE tawaran SET harga = 7000 WHERE id = 7")
