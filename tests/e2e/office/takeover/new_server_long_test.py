@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import sys
 
-from cluster import SOURCE, free_port, main, program, run, wait_for
+from cluster import RUN_S, SOURCE, free_port, main, program, run, wait_for
 from init_case import CODE, join_new_server
 from new_server_case import NewServerCase
 from proxy import Proxy
@@ -100,7 +100,7 @@ class GuardsTest(NewServerCase):
         self.assertIn("check what they sent after", self.finish(takeover))
         self.assertIn("first.pdf", os.listdir(self.path("restored")))
 
-    def test_a_takeover_also_waits_if_no_agent_has_reached_the_log(self):
+    def test_a_takeover_waits_before_it_calls_a_log_empty(self):
         self.open_office()
         self.lose_node()
         self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
@@ -113,7 +113,11 @@ class GuardsTest(NewServerCase):
         self.assertIn("still fetching", takeover.stderr.readline())
         self.old.write("kembard.toml", usual)
         self.old.reload()
-        self.finish(takeover)
+        _, said = takeover.communicate(timeout=RUN_S)
+        self.assertEqual(takeover.returncode, 1, said)
+        self.assertRegex(said, "has never held any data.*kembarctl failover")
+        self.assertEqual(self.hub.status("tebo")["primary"], "hub")
+        self.assertEqual(self.old.ctl("--yes", "failover", "--to", "tebo").code, 0)
         self.assertEqual(self.hub.status("tebo")["primary"], "tebo")
 
     def test_an_agent_that_has_reported_since_is_not_skipped(self):
