@@ -197,11 +197,20 @@ class EndAccessTest(unittest.TestCase):
         self.install()
         tebo.type(f"{UPGRADE}; systemctl restart kembar-agent; cmp {{old-tebo,/etc/kembar}}/person-agus.pem")
         self.assertIn("--revoke-old", tebo.begin("kembar-certificates revoke person/agus --yes").end()[1])
-        for line in (REVOKE_BUDI, REISSUE):
-            said = agree(tebo, line)
-            self.assertFalse(jambi.works(command_in(said)))
-            lines = tebo.type(re.search(r"`(grep .*authorities.pem)`", text_of("docs/more/upgrade.md"))[1])
-            jambi.type(f"printf '\\n%s\\n' {shlex.quote(lines)} >>/etc/kembar/authorities.pem")
+        # 0.7.0 refuses only serial numbers, and Tebo does not know Budi's. So no command would help there.
+        said = agree(tebo, REVOKE_BUDI)
+        self.assertRegex(said, "(?s)Jambi may still accept.*upgrade it")
+        self.assertNotIn("run there", said)
+        commands = re.findall(r"(?m)^ +(echo 'revoked .*)", agree(tebo, REISSUE))
+        self.assert_accepted(self.keys_of("tebo"), jambi)
+        jambi.type("cp /etc/kembar/authorities.pem before.pem; " + "; ".join(commands).replace("sudo ", ""))
+        self.assert_refused(self.keys_of("tebo"), tebo, jambi)
+
+        # The upgrade notes have another way, which must work by itself.
+        jambi.type("cat before.pem >/etc/kembar/authorities.pem")
+        wait_for("the old keys to work again", lambda: all(self.gets_in(jambi, key) for key in self.keys_of("tebo")))
+        lines = tebo.type(re.search(r"`(grep .*authorities.pem)`", text_of("docs/more/upgrade.md"))[1])
+        jambi.type(f"printf '\\n%s\\n' {shlex.quote(lines)} >>/etc/kembar/authorities.pem")
         self.assert_refused(self.keys_of("tebo"), tebo, jambi)
         self.assertIn("person-operator.pem", tebo.type("cat /etc/kembar/kembarctl.toml"))
         self.assertIn("person-agus.pem was not renewed", tebo.type("kembar-certificates renew offline-tebo"))
