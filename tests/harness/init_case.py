@@ -114,10 +114,13 @@ class InitCase(ClusterTest):
         self.addCleanup(process.kill)
         return process
 
-    def finish(self, process):
+    def ended_with(self, code, process):
         out, err = process.communicate(timeout=150 * PATIENCE)
-        self.assertEqual(process.returncode, 0, out + err)
-        return out + err
+        self.assertEqual(process.returncode, code, out + err)
+        return out, err
+
+    def finish(self, process):
+        return "".join(self.ended_with(0, process))
 
     def invite(self, server, name, *options, **how):
         """Returns the waiting command, and the words that it tells the other server to type."""

@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import sys
 
-from cluster import RUN_S, SOURCE, free_port, main, program, run, wait_for
+from cluster import SOURCE, free_port, main, program, run, wait_for
 from init_case import CODE, join_new_server
 from new_server_case import NewServerCase
 from proxy import Proxy
@@ -113,8 +113,7 @@ class GuardsTest(NewServerCase):
         self.assertIn("still fetching", takeover.stderr.readline())
         self.old.write("kembard.toml", usual)
         self.old.reload()
-        _, said = takeover.communicate(timeout=RUN_S)
-        self.assertEqual(takeover.returncode, 1, said)
+        _, said = self.ended_with(1, takeover)
         self.assertRegex(said, "has never held any data.*kembarctl failover")
         self.assertEqual(self.hub.status("tebo")["primary"], "hub")
         self.assertEqual(self.old.ctl("--yes", "failover", "--to", "tebo").code, 0)
