@@ -182,9 +182,10 @@ void Replica::OnRefusal(const std::string& from, const Refusal& refusal) {
   if (asking_) OnRefusedPromise(from, refusal);
   if (is_primary()) {
     Peer* peer = FindPeer(from);
-    // The peer has promised this very epoch, so it refuses a late message of an earlier one.
-    const bool late =
-        refusal.why == Refusal::Why::kFenced && refusal.promised_epoch == primary_->epoch;
+    // The peer has promised this very epoch to us, so it refuses a late message of an earlier one.
+    const bool late = refusal.why == Refusal::Why::kFenced &&
+                      refusal.promised_epoch == primary_->epoch &&
+                      refusal.promised_to == options_.self;
     if (peer == nullptr || late) return;
     peer->SetTrouble(refusal.text,
                      refusal.why == Refusal::Why::kStopped ? Cause::kNoSpace : Cause::kNone);
