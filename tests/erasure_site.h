@@ -122,9 +122,9 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
     if (here.KnowsCommitted()) RETURN_IF_ERROR(SweepMarked(this, {kWeek, wall_us()}, spare));
     const ChunkSweep early{kGivenUp, wall_us(), uploads.TakeDue(here, wall_us())};
     if (early.given_up.empty()) return {};
-    const std::set<Digest> before = chunks;
+    swept_.clear();
     RETURN_IF_ERROR(SweepMarked(this, early, spare));
-    for (const Digest& chunk : before) RETURN_IF_ERROR(uploads.NoteUnwanted(this, chunk));
+    for (const Digest& chunk : swept_) RETURN_IF_ERROR(uploads.NoteUnwanted(this, chunk));
     return {};
   }
   std::set<Digest> Lacks() const {
@@ -257,6 +257,7 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
   Status Erase(const Digest& chunk) override {
     if (chunks.contains(chunk)) on_delete(chunk);
     chunks.erase(chunk);
+    swept_.push_back(chunk);
     return {};
   }
 
@@ -301,6 +302,7 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
   merkle::Frontier frontier_;
   LedgerPosition ledger_;
   bool changed_ = true;
+  std::vector<Digest> swept_;  // also chunks that were lost before, as in the node's collector
 };
 
 // The frame of a draft. Its source is one that may write this item.

@@ -49,7 +49,7 @@ kembar_test(sim_release kembar-sim --release 8)
 kembar_test(sim_weeks kembar-sim --weeks 40)
 kembar_test(sim_rot_regressions kembar-sim --rot-regressions)
 # These seeds once failed.
-foreach(seed 794 4836 9752 2467375779001881)
+foreach(seed 794 4836 9752 2467375779001881 2512572631000070)
   kembar_test(sim_weeks_seed_${seed} kembar-sim --weeks 1 ${seed})
   set_tests_properties(sim_weeks_seed_${seed} PROPERTIES LABELS sim)
 endforeach()
