@@ -73,6 +73,7 @@ def file_sums(server, folder):
 class Application:
     """`programs` is the folder with psql and pg_dump."""
     typed_folder = ""  # `init` finds the uploads by itself
+    seldom = SELDOM
 
     def __init__(self, server, programs):
         self.server, self.psql, self.pg_dump = server, f"{programs}/psql", f"{programs}/pg_dump"
@@ -127,7 +128,7 @@ class Application:
 
     def _write(self):
         while not self._stop.is_set():
-            for statement in [*ROUND, SELDOM[self.rounds % len(SELDOM)]]:
+            for statement in [*ROUND, self.seldom[self.rounds % len(self.seldom)]]:
                 if statement == "dump":
                     self._run("pg_dump", f"{self.pg_dump} --lock-wait-timeout={WAIT_MAX_S * 1000:.0f}")
                 else:

@@ -18,7 +18,7 @@ import tempfile
 import time
 import tomllib
 
-from application import DATABASE, UPLOADS, USER, file_sums, row_sums
+from application import DATABASE, SELDOM, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import SOURCE, Awaited, main, wait_for
 from guide import Reader, enter_address
 from office import DebianPostgres, OfficeTest
@@ -70,7 +70,14 @@ def edit_agent_file(server, key):
     server.write(AGENT, text)
 
 
+class SteadyReport(Application):
+    """Each reload of its report brings all rows back. Lost ones would raise the note `deletions-unseen`, which is a
+    new answer since 0.4.0, and a warning at a site with 0.3.0."""
+    seldom = [SELDOM[0].format(n=0), *SELDOM[1:]]
+
+
 class OldOffice(OfficeTest):
+    application_class = SteadyReport
     VERSION = ""
     WARM_ROLE = ("", "")  # its name in the sample, and its options
 
