@@ -206,7 +206,9 @@ def mail_server_stopped(day):
     for server in (day.tebo, day.jambi):
         day.province.mailboxes[server].end()
         # A notifier without a memory sends its report at once. The service fails, because that is not delivered.
-        server.shell("systemctl stop kembar-notify; rm -f /var/lib/kembar/notify.json; ! systemctl start kembar-notify")
+        server.shell("systemctl stop kembar-notify.timer kembar-notify; rm -f /var/lib/kembar/notify.json{,.tested}")
+        server.shell("! systemctl start kembar-notify")
+        server.shell("systemctl start kembar-notify.timer")
     sees(day, SERVER_WORKS, SPSE_WORKS)
     can(day, None, "mail server|SMTP", start_mail,
         until_then=[r"mail server (is|was|has) (only )?(stopped|down|not running|unreachable|not responding)"])
