@@ -5,9 +5,9 @@
 #include <cstring>
 #include <set>
 
+#include "replicator/base/bytes.h"
 #include "replicator/base/json.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/percent.h"
 #include "tools/common/files/upload.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/json/json.h"

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "node/service/reader_clock.h"
+#include "replicator/base/bytes.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"

@@ -22,6 +22,7 @@
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/terminal/format.h"
+#include "tools/kembarctl/terminal/lines.h"
 #include "tools/kembarctl/terminal/screen.h"
 
 namespace kembar::ctl {
