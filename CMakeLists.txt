@@ -1,14 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
 # Kembar: a replicated, mirrored tender data log. deploy/layers.cmake has its layers. In short:
 #   replicator (pure)  <-  proto/wire (gRPC)  <-  node (RocksDB, HTTP), tools       tests see all
-cmake_minimum_required(VERSION 3.25)
+function(kembar_require_new)
+  execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/deploy/toolchain.sh check ${ARGN}
+    ERROR_VARIABLE said RESULT_VARIABLE failed)
+  if(failed)
+    message(FATAL_ERROR "${said}")
+  endif()
+endfunction()
+kembar_require_new(${CMAKE_COMMAND})  # the next line would not say where to get it
+cmake_minimum_required(VERSION 4.4)
 # The default build is the one that is deployed. It has no NDEBUG, and keeps line numbers for a stack trace.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1" CACHE STRING "Flags of the compiler in a Release build")
 project(kembar VERSION 0.9.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+# clang compiles faster, and uses GCC's standard library. Left to itself, it would take Debian's older one.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(KEMBAR_GXX g++)
+else()
+  set(KEMBAR_GXX ${CMAKE_CXX_COMPILER})
+endif()
+kembar_require_new(${KEMBAR_GXX} ${CMAKE_CXX_COMPILER})
+include(deploy/runtime.cmake)
+add_link_options([[LINKER:-rpath,$ORIGIN/../lib/kembar]])
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  kembar_ask_gcc(libgcc -print-libgcc-file-name)
+  cmake_path(GET libgcc PARENT_PATH gcc_installation)
+  string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_installation}")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and a scanned file is left out of a unity build
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(NOT CMAKE_BUILD_TYPE)
@@ -70,10 +94,6 @@ if(KEMBAR_COVERAGE)
 endif()
 
 # The warnings apply to our own targets, and not to generated code.
-# Sanitizers make g++ 12 warn of what is not there; the other builds are the judge.
-if(KEMBAR_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  set(KEMBAR_WERROR OFF)
-endif()
 add_library(kembar_warnings INTERFACE)
 target_compile_options(kembar_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wnon-virtual-dtor
@@ -81,15 +101,12 @@ target_compile_options(kembar_warnings INTERFACE
   $<$<BOOL:${KEMBAR_WERROR}>:-Werror>
   # Designated initialisers leave members to their defaults on purpose.
   -Wno-missing-field-initializers
+  # Debian's Abseil includes <ciso646>, which has a #warning.
+  -Wno-cpp
   # clang's -Wshadow also warns of the variable in RETURN_IF_ERROR.
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow>
   # In a build of several files at once, g++ takes each of them for a header.
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
-  # What g++ 12 finds only while it optimises is mostly false (GCC bugs 105329 and 105651), and
-  # changes with every inlining. It must not stop a user's build; the sanitizers look for these faults.
-  "$<$<CXX_COMPILER_ID:GNU>:-Wno-restrict;-Wno-stringop-overflow;-Wno-stringop-overread>"
-  "$<$<CXX_COMPILER_ID:GNU>:-Wno-error=array-bounds;-Wno-error=maybe-uninitialized>"
-  "$<$<CXX_COMPILER_ID:GNU>:-Wno-error=free-nonheap-object;-Wno-error=use-after-free>")
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 target_include_directories(kembar_warnings INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(kembar_warnings INTERFACE KEMBAR_VERSION="${PROJECT_VERSION}")
 
@@ -119,14 +136,18 @@ endif()
 
 # Code that handles few records needs less optimisation.
 function(kembar_optimise_less)
+  set(options -O1)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    list(APPEND options -munroll-only-small-loops -mvzeroupper)  # as -O2 does, or its precompiled headers are refused
+  endif()
   foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+    target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:${options}>")
   endforeach()
 endfunction()
 
 # The headers that most files read are compiled once. Those who need gRPC take kembar_grpc_pch.
-set(KEMBAR_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable> <deque> <filesystem> <functional>
-  <future> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>
+set(KEMBAR_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable> <deque> <expected> <filesystem> <functional>
+  <future> <map> <memory> <mutex> <optional> <ranges> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>
   <nlohmann/json.hpp> ${PROJECT_SOURCE_DIR}/replicator/base/common_templates.h)
 # A target that carries precompiled headers.
 function(kembar_pch name)

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the packages of Debian 12 or 13 that a command needs. It starts no service, and leaves none enabled.
 # Usage: deploy/install-deps.sh [SET...]   (default: build; the sets are listed in packages_of below)
-# With KEMBAR_OWN_PACKAGES=1 it does nothing: you have installed their counterparts on another system.
+# GCC and CMake are not among them: it refuses to begin with versions that are too old (deploy/toolchain.sh).
+# With KEMBAR_OWN_PACKAGES=1 it installs nothing: you have installed their counterparts on another system.
 set -euo pipefail
-[ -z "${KEMBAR_OWN_PACKAGES:-}" ] || exit 0
 
 system=$(. /etc/os-release 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}") || system="this system"
 case $system in
@@ -18,7 +18,7 @@ packages_of() {  # sets...
   for name in "$@"; do
     case $name in
       build)
-        echo build-essential cmake ninja-build pkg-config ccache mold python3 \
+        echo build-essential ninja-build pkg-config ccache mold python3 \
           libgrpc++-dev protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libabsl-dev \
           librocksdb-dev libssl-dev libzstd-dev libspdlog-dev libfmt-dev libcli11-dev \
           libtomlplusplus-dev nlohmann-json3-dev prometheus-cpp-dev libsystemd-dev \
@@ -26,11 +26,11 @@ packages_of() {  # sets...
           libgoogle-perftools-dev libpq-dev "postgresql-client$postgres" libgtest-dev libgmock-dev
         [ "$(uname -m)" != x86_64 ] || echo libipsec-mb-dev ;;
       # deploy/quickstart.sh. clang is the compiler of the unoptimised builds.
-      clang) packages_of build; echo clang ;;
+      clang) packages_of build; echo clang-22 ;;
       server) echo "postgresql$postgres" ;;
       quickstart) packages_of clang server ;;
       # deploy/package.sh, for each kind of installer and for all of them.
-      package-debian) packages_of build; echo debhelper help2man ;;
+      package-debian) packages_of build; echo debhelper help2man patchelf ;;
       package-tar | package-deb) packages_of build; echo help2man openssl patchelf ;;
       package-rpm) packages_of package-tar; echo rpm ;;
       package) packages_of package-debian package-rpm ;;
@@ -46,8 +46,8 @@ packages_of() {  # sets...
         packages_of test-first package
         echo bindfs vde-wirefilter rsync restic golang-go golang-golang-x-mod-dev time busybox-static buildah ;;
       lint-scripts) echo git flake8 mypy shellcheck ;;
-      lint-cpp) packages_of clang; echo git clang-format clang-tidy libclang-dev llvm-dev libclang-rt-dev ;;
-      sanitizers) packages_of clang; echo git libclang-rt-dev llvm ;;  # also for fuzzing and coverage
+      lint-cpp) packages_of clang; echo git clang-format-22 clang-tidy-22 libclang-rt-22-dev ;;
+      sanitizers) packages_of clang; echo git libclang-rt-22-dev llvm-22 ;;  # also for fuzzing and coverage
       test) packages_of test-long lint-scripts lint-cpp sanitizers ;;
       # The systems that kembar-bench compares Kembar with.
       compare) packages_of test-long; echo etcd-server redis-server ;;
@@ -59,6 +59,8 @@ packages_of() {  # sets...
 installed_packages() { dpkg-query -W -f='${Status} ${Package}\n' | sed -n 's/.* ok installed //p' | sort -u; }
 
 wanted=$(packages_of "${@:-build}" | tr ' ' '\n' | sort -u)
+if grep -qx build-essential <<<"$wanted"; then "$(dirname "${BASH_SOURCE[0]}")/toolchain.sh" check g++ cmake; fi
+[ -z "${KEMBAR_OWN_PACKAGES:-}" ] || exit 0
 installed_before=$(installed_packages 2>/dev/null) || installed_before=""  # other systems have no dpkg
 mapfile -t missing < <(comm -23 - <(echo "$installed_before") <<<"$wanted")
 [ ${#missing[@]} -eq 0 ] && exit 0

@@ -23,8 +23,6 @@ add_custom_command(OUTPUT catalog_rows.cc DEPENDS text/id.po text/make_catalog.p
           ${CMAKE_CURRENT_SOURCE_DIR}/text/id.po catalog_rows.cc)
 target_sources(kembar_text PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/catalog_rows.cc)
 
-# g++ 12 warns of the alternatives that a moved std::variant does not hold.
-target_compile_options(kembar_replicator PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 kembar_use_pch(kembar_schema kembar_text kembar_replicator)
 if(KEMBAR_JOIN)
   set_target_properties(kembar_replicator PROPERTIES UNITY_BUILD_BATCH_SIZE 0)

@@ -57,9 +57,9 @@ def never_entered(lcov: str, build: pathlib.Path) -> dict[tuple[str, int], str]:
 
 def list_functions(build: pathlib.Path) -> None:
     merged, listing = build / "entered.profdata", build / "never-entered.txt"
-    output_of("llvm-profdata", "merge", "-o", merged, *COUNTERS.iterdir())
+    output_of("llvm-profdata-22", "merge", "-o", merged, *COUNTERS.iterdir())
     programs = [path for path in sorted((build / "bin").iterdir()) if path.name.startswith((*PROGRAMS, "unit_"))]
-    symbols = never_entered(output_of("llvm-cov", "export", "--format=lcov", f"--instr-profile={merged}",
+    symbols = never_entered(output_of("llvm-cov-22", "export", "--format=lcov", f"--instr-profile={merged}",
                                       *(f"--object={path}" for path in programs)), build)
     names = output_of("c++filt", "--no-params", given="\n".join(symbols.values()))
     names = re.sub(r"kembar::|\(anonymous namespace\)::|\[abi:cxx11\]", "", names)

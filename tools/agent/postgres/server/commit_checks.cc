@@ -113,7 +113,7 @@ CheckResult CheckRolesWait(const std::vector<WritingRole>& roles, const std::str
     if (sql::Contains({"on", "true", "yes", "1", "remote_apply"}, role.commits)) continue;
     // It is a fault only for an owner, which is taken for SPSE's role. remote_write does wait for
     // the agent, but only until that has received the commit.
-    (role.owns && role.commits != "remote_write" ? check.result : check.warning) = {
+    (role.owns && role.commits != "remote_write" ? check.result : check.warning) = Status{
         Code::kPrecondition,
         Msg("the role {} has synchronous_commit = {}, so its commits do not wait for both sites",
             {role.name, role.commits}),
