@@ -12,8 +12,8 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <memory>
-#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -108,29 +108,17 @@ namespace internal {
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(Status status) : status_(std::move(status)) {}     // NOLINT(google-explicit-constructor)
-  Result(T value) : ok_(true), value_(std::move(value)) {}  // NOLINT(google-explicit-constructor)
-  Result(const Result& other) : status_(other.status_), ok_(other.ok_) {
-    if (ok_) ::new (&value_) T(other.value_);
-  }
-  Result(Result&& other) noexcept : status_(std::move(other.status_)), ok_(other.ok_) {
-    if (ok_) ::new (&value_) T(std::move(other.value_));
-  }
-  Result& operator=(Result other) noexcept {
-    this->~Result();
-    ::new (this) Result(std::move(other));
-    return *this;
-  }
-  ~Result() {
-    if (ok_) value_.~T();
-  }
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  Result(Status status) : held_(std::unexpect, std::move(status)) {}
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  Result(T value) : held_(std::in_place, std::move(value)) {}
 
-  bool ok() const { return ok_; }
-  Status status() const { return status_; }
+  bool ok() const { return held_.has_value(); }
+  Status status() const { return ok() ? Status() : held_.error(); }
 
   // As Status::Prepend.
   Result Prepend(const Msg& doing) && {
-    return ok() ? std::move(*this) : Result(status_.Prepend(doing));
+    return ok() ? std::move(*this) : Result(held_.error().Prepend(doing));
   }
 
   // The value; asking a failed Result for it is a broken invariant and aborts.
@@ -142,16 +130,10 @@ class [[nodiscard]] Result {
 
  private:
   T& Checked() {
-    if (!ok()) internal::DieBadResultAccess(status_);
-    return value_;
+    if (!ok()) internal::DieBadResultAccess(held_.error());
+    return *held_;
   }
-  // There are hundreds of kinds of Result. With std::optional or std::variant, each would bring
-  // dozens of classes and functions to compile.
-  Status status_;
-  bool ok_ = false;
-  union {
-    T value_;
-  };
+  std::expected<T, Status> held_;
 };
 
 #define KEMBAR_CONCAT_INNER(a, b) a##b
