@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <set>
 #include <vector>
 
@@ -143,9 +144,7 @@ std::vector<std::string> PackRecovery::SmallestFirst() {
     LogWarning("packs_are_read_for_the_index packs={}", unread_.size());
   }
   totals_.merge(packs);
-  std::vector<std::string> logs;
-  logs.reserve(bytes.size());
-  for (const auto& [log, size] : bytes) logs.push_back(log);
+  std::vector<std::string> logs(std::from_range, std::views::keys(bytes));
   std::ranges::stable_sort(logs, {}, [&bytes](const std::string& log) { return bytes.at(log); });
   return logs;
 }

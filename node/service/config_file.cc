@@ -9,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 #include <optional>
+#include <ranges>
 #include <sstream>
 
 #include "node/service/files.h"
@@ -287,11 +288,10 @@ std::string ConfigSection::Json(std::string_view key) const {
 
 Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
   // A misspelt key is reported first, because it may be the reason why another one is missing.
-  std::vector<std::string_view> known;
-  known.reserve(keys.size());
-  for (const ConfigKey& key : keys) known.push_back(key.name);
+  std::vector<std::string_view> known(std::from_range,
+                                      std::views::transform(keys, &ConfigKey::name));
   for (const auto& [name, text] : Texts()) {
-    if (std::find(known.begin(), known.end(), name) == known.end()) {
+    if (!std::ranges::contains(known, name)) {
       return Error(name, Msg("unknown key"), DidYouMean(name, known));
     }
   }
@@ -324,9 +324,8 @@ Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& f
     return Status(Code::kInvalid, Msg("{}:{}: not TOML: {}",
                                       {file, error.source().begin.line, error.description()}));
   }
-  std::vector<std::string_view> names;
-  names.reserve(sections.size());
-  for (const std::string_view section : sections) names.push_back(WithoutBrackets(section));
+  std::vector<std::string_view> names(std::from_range,
+                                      std::views::transform(sections, WithoutBrackets));
   ConfigFile config;
   config.file_ = file;
   const bool has_top = std::ranges::count(sections, kTopOfFile) > 0;

@@ -98,8 +98,7 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
       "Test everything that the program needs, say what to type for each fault, and exit");
   app.add_flag("--json", line->json, "Print the result of --check as JSON")->needs(check);
   for (const auto& [name, help] : info.options) {
-    app.add_flag_callback(
-        name, [line, name = name] { line->options.insert(name); }, help);
+    app.add_flag_callback(name, [line, name] { line->options.insert(name); }, help);
   }
   for (const DaemonJob& job : info.jobs) {
     const auto choose = [line, &job](const std::string& value) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "node/service/compression.h"
@@ -138,9 +139,8 @@ bool LogScan::HasItsLeaf() {
   const uint64_t before = std::exchange(checked_, index());
   const size_t rest = records_.size() - at_;
   if (leaves_.size() < rest && before != 0 && before + 1 == index()) {
-    std::vector<std::string_view> frames;
-    frames.reserve(rest);
-    for (const Stored& record : std::span(records_).last(rest)) frames.push_back(record.frame);
+    std::vector<std::string_view> frames(
+        std::from_range, std::views::transform(std::span(records_).last(rest), &Stored::frame));
     leaves_ = merkle::HashLeaves(frames);
   }
   const Digest leaf =

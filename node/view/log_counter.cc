@@ -7,6 +7,7 @@
 #include <ctime>
 #include <functional>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -50,9 +51,8 @@ class StateCounter {
   }
 
   PackageCounts Finish() {
-    std::vector<std::string> subjects;
-    subjects.reserve(lacks_.size());
-    for (auto& lack : lacks_) subjects.push_back(std::move(lack.second));
+    std::vector<std::string> subjects(std::from_range,
+                                      std::views::values(lacks_) | std::views::as_rvalue);
     counts_.as_of = scope_.as_of;
     counts_.lacks = std::make_shared<const std::vector<std::string>>(std::move(subjects));
     if (!unassigned_.empty()) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <vector>
@@ -423,9 +424,8 @@ class RecoveryPoints::Prover {
       ASSIGN_OR_RETURN(const std::optional<Record> record, ReadIfWhole(store_, log_, index));
       return record ? std::min(until_us_, RecordTime(*record)) : int64_t{0};
     }
-    std::vector<std::string> captures;
-    captures.reserve(proof_.captures.size());
-    for (const PartProof& capture : proof_.captures) captures.push_back(capture.name);
+    std::vector<std::string> captures(std::from_range,
+                                      std::views::transform(proof_.captures, &PartProof::name));
     const auto read = [this](const std::string& source, uint64_t as_of) -> Result<CaptureReport> {
       ASSIGN_OR_RETURN(const uint64_t report, NewestReportOf(store_, log_, source, as_of));
       ASSIGN_OR_RETURN(const Reading reading, Read(source, report));

@@ -2,6 +2,7 @@
 #include "node/view/sources.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "node/service/clock.h"
@@ -165,13 +166,6 @@ void TakeArchive(const Record& record, std::map<std::string, ArchiveReport>* arc
   if (record.kind != RecordKind::kPut || report.given_up || archives->size() >= kArchivesMax)
     return;
   (*archives)[report.name] = report;
-}
-
-std::vector<ArchiveReport> ListArchives(const std::map<std::string, ArchiveReport>& archives) {
-  std::vector<ArchiveReport> list;
-  list.reserve(archives.size());
-  for (const auto& entry : archives) list.push_back(entry.second);
-  return list;
 }
 
 std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
@@ -396,7 +390,7 @@ Status SourceTracker::Describe(const std::string& log, LogFacts* facts, StatusTi
   ASSIGN_OR_RETURN(facts->drills.last, CountingDrillAt(*store_, log, state->drill_history,
                                                        state->applied.index, facts->commit_index));
   facts->proof.standbys = StandbysOf(*state);
-  facts->archives = ListArchives(state->archives);
+  facts->archives.assign_range(std::views::values(state->archives));
   return AddAcknowledged(log, *state, facts);
 }
 

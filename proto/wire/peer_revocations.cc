@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 
 #include "kembar/v1/record.pb.h"
 #include "replicator/base/time.h"
@@ -211,10 +212,7 @@ std::vector<RevocationVerdict> AcceptRevocations(const std::vector<Revocation>& 
     };
     return std::ranges::all_of(cas_of_sender, is_applied_to) ? kConfirmed : refusal;
   };
-  std::vector<RevocationVerdict> verdicts;
-  verdicts.reserve(list.size());
-  for (const Revocation& one : list) verdicts.push_back(judge(one));
-  return verdicts;
+  return {std::from_range, std::views::transform(list, judge)};
 }
 
 }  // namespace kembar

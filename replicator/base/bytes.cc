@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/base/bytes.h"
 
+#include <bit>
+
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 
@@ -29,12 +31,12 @@ uint64_t ByteReader::LongVarint() {
   return 0;
 }
 
-void AppendBigEndian32(std::string* out, uint32_t v) { ByteWriter(out).U32(__builtin_bswap32(v)); }
-void AppendBigEndian64(std::string* out, uint64_t v) { ByteWriter(out).U64(__builtin_bswap64(v)); }
+void AppendBigEndian32(std::string* out, uint32_t v) { ByteWriter(out).U32(std::byteswap(v)); }
+void AppendBigEndian64(std::string* out, uint64_t v) { ByteWriter(out).U64(std::byteswap(v)); }
 
 uint64_t ReadBigEndian64(std::string_view in) {
   CHECK(in.size() >= 8);
-  return __builtin_bswap64(ByteReader(in).U64());
+  return std::byteswap(ByteReader(in).U64());
 }
 
 std::string ToHex(std::string_view bytes) {

@@ -3,14 +3,13 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <print>
 
 namespace kembar {
 
-void CheckFailed(std::string_view condition, std::string_view detail, const char* file, int line,
-                 const char* function) {
-  std::fprintf(stderr, "CHECK failed at %s:%d in %s: %.*s %.*s\n", file, line, function,
-               static_cast<int>(condition.size()), condition.data(),
-               static_cast<int>(detail.size()), detail.data());
+void CheckFailed(std::string_view condition, std::string_view detail, std::source_location where) {
+  std::println(stderr, "CHECK failed at {}:{} in {}: {} {}", where.file_name(), where.line(),
+               where.function_name(), condition, detail);
   std::fflush(stderr);
   std::abort();
 }

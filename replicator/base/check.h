@@ -6,14 +6,13 @@
 // operation are never CHECKs; they are Status values.
 #pragma once
 
+#include <source_location>
 #include <string_view>
 
 namespace kembar {
 
-// The defaults are the caller's file, line and function. clang 14 has no std::source_location.
 [[noreturn]] void CheckFailed(std::string_view condition, std::string_view detail = {},
-                              const char* file = __builtin_FILE(), int line = __builtin_LINE(),
-                              const char* function = __builtin_FUNCTION());
+                              std::source_location where = std::source_location::current());
 
 }  // namespace kembar
 

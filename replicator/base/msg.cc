@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ranges>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/legacy_text.h"
@@ -50,10 +51,7 @@ constexpr MsgPattern kSystemReasons[] = {MsgPattern("Operation not permitted"),
                                          MsgPattern("Stale file handle")};
 
 std::vector<Msg> MessagesOf(std::initializer_list<Msg::Value> values) {
-  std::vector<Msg> messages;
-  messages.reserve(values.size());
-  for (const Msg::Value& value : values) messages.push_back(value.message());
-  return messages;
+  return {std::from_range, std::views::transform(values, &Msg::Value::message)};
 }
 
 std::string_view TextForPrograms(const Msg& message) {

@@ -2,6 +2,7 @@
 #include "replicator/content/file_finder.h"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -101,9 +102,7 @@ Status PickPayloads(const Store& store, const std::string& log, std::span<const 
 // Sorts `listed` by record.
 Status FileFinder::ReadPayloads(std::vector<Listed>* listed, const EachPayload& each) const {
   std::ranges::sort(*listed, {}, &Listed::record);
-  std::vector<uint64_t> indices;
-  indices.reserve(listed->size());
-  for (const Listed& one : *listed) indices.push_back(one.record);
+  std::vector<uint64_t> indices(std::from_range, std::views::transform(*listed, &Listed::record));
   return PickPayloads(store_, log_, indices, each);
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <vector>
@@ -151,10 +152,7 @@ class Gatherer {
   }
 
   std::vector<RecordView> Entries() const {
-    std::vector<RecordView> entries;
-    entries.reserve(records_.size());
-    for (const auto& record : records_) entries.push_back(record.second);
-    return entries;
+    return {std::from_range, std::views::values(records_)};
   }
 
   void Withhold(const RecordView& entry) { kept_.withheld.emplace(entry.index, entry.item); }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "replicator/schema/items.h"
@@ -119,10 +120,7 @@ std::vector<ItemStory> ItemStories(std::string_view package, std::span<const Rec
     story.changed = story.changed || record.kind == RecordKind::kDelete ||
                     record.payload != story.versions.front().payload;
   }
-  std::vector<ItemStory> stories;
-  stories.reserve(by_item.size());
-  for (auto& one : by_item) stories.push_back(std::move(one.second));
-  return stories;
+  return {std::from_range, std::views::values(by_item) | std::views::as_rvalue};
 }
 
 std::vector<ContentMatch> FindContent(std::span<const FileStory> documents,

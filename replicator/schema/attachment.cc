@@ -2,8 +2,7 @@
 #include "replicator/schema/attachment.h"
 
 #include <algorithm>
-#include <cinttypes>
-#include <cstdio>
+#include <format>
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/bytes.h"
@@ -20,11 +19,7 @@ constexpr std::string_view kHashNames[] = {"", "md5", "sha1", "sha256"};
 constexpr size_t kIdDigits = 16;
 constexpr size_t kOwnFileNameBytesMax = 255;
 
-std::string IdText(NameId id) {
-  char text[kIdDigits + 1];
-  std::snprintf(text, sizeof text, "%016" PRIx64, id);
-  return text;
-}
+std::string IdText(NameId id) { return std::format("{:0{}x}", id, kIdDigits); }
 
 // Never 0, which stands for no hash.
 uint64_t MarkOfHash(std::string_view hex) {

@@ -4,7 +4,7 @@
 #include "replicator/schema/database_items.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <format>
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/decimal.h"
@@ -143,12 +143,7 @@ Result<TableShape> ShapeOfJson(const Json& json) {
 
 }  // namespace
 
-std::string FormatLsn(Lsn lsn) {
-  char text[24];
-  std::snprintf(text, sizeof(text), "%X/%X", static_cast<unsigned>(lsn >> 32),
-                static_cast<unsigned>(lsn & 0xffffffff));
-  return text;
-}
+std::string FormatLsn(Lsn lsn) { return std::format("{:X}/{:X}", lsn >> 32, lsn & 0xffffffff); }
 
 Result<Lsn> ParseLsn(std::string_view text) {
   const size_t slash = std::min(text.find('/'), text.size());

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <bitset>
-#include <cstdio>
 #include <cstring>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -152,8 +152,7 @@ std::string EncodeDocument(const Document& document) {
   CHECK(document.size <= kDocumentBytesMax);
   CHECK(document.chunks.size() == ChunkCount(document.size));
   CHECK(document.source.size() <= kNameBytesMax);
-  char mode[16];
-  std::snprintf(mode, sizeof mode, "%04o", document.mode & kModeMax);
+  const std::string mode = std::format("{:04o}", document.mode & kModeMax);
   std::string out = "{\"path\":";
   AppendJsonText(EncodePath(document.path), &out);
   out += ",\"size\":" + std::to_string(document.size) + ",\"mode\":\"" + mode +

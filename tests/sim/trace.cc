@@ -11,10 +11,10 @@ namespace kembar {
 
 // Takes the place of the library's own, which ends the process: a CHECK that fails under simulation
 // is a finding like any other and is reported with its seed.
-void CheckFailed(std::string_view condition, std::string_view detail, const char* file, int line,
-                 const char* function) {
+void CheckFailed(std::string_view condition, std::string_view detail, std::source_location where) {
   throw sim::Violation{"CHECK(" + std::string(condition) + ") " + std::string(detail) + " in " +
-                       function + ", " + file + ":" + std::to_string(line)};
+                       where.function_name() + ", " + where.file_name() + ":" +
+                       std::to_string(where.line())};
 }
 
 }  // namespace kembar

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -315,9 +316,7 @@ class ContentsImporter {
   Status Flush() {
     if (waiting_.empty()) return {};
     if (done_.initial_sync && next_asked_.expired()) RETURN_IF_ERROR(AskSite());
-    std::vector<Digest> digests;
-    digests.reserve(waiting_.size());
-    for (const auto& [digest, bytes] : waiting_) digests.push_back(digest);
+    std::vector<Digest> digests(std::from_range, std::views::keys(waiting_));
     ASSIGN_OR_RETURN(std::set<Digest> missing, MissingOf(digests));
     auto request = client::RequestFor<v1::PutRequest>(handle_.log());
     request.mutable_claim()->set_uploader(kCarrier);

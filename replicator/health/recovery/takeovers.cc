@@ -232,7 +232,7 @@ std::set<std::string> TakeoverHistory::UnfinishedSites() const {
       has_left =
           takeover.site != quarantined.site && (has_left || takeover.from == quarantined.site);
     }
-    const auto is_examined = [&quarantined = quarantined](const auto& one) {
+    const auto is_examined = [&quarantined](const auto& one) {
       return one.second.source != kQuarantineFind && !one.second.of_clone &&
              one.second.parted_at >= quarantined.parted_at;
     };

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <thread>
 #include <unordered_set>
 #include <utility>
@@ -107,9 +108,8 @@ class ChurnWatch {
                                .versions_max = kChurnVersions,
                                .with_payload = true},
                               take));
-    std::vector<TimedDocument> versions;
-    versions.reserve(by_index.size());
-    for (auto& [index, version] : by_index) versions.push_back(std::move(version));
+    std::vector<TimedDocument> versions(std::from_range,
+                                        std::views::values(by_index) | std::views::as_rvalue);
     const std::optional<Churn> churn = JudgeChurn(std::move(versions), newest_of_package.second);
     const MutexLock lock(&mutex_);
     // One pause does not end the alarm; only `until_us` does.

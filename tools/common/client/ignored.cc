@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/client/ignored.h"
 
+#include <ranges>
+
 #include "replicator/log/item_index.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/authors.h"
@@ -75,10 +77,7 @@ void IgnoredRecords::Add(v1::Record record) {
 
 std::vector<v1::Record> IgnoredRecords::list() const {
   const std::lock_guard lock(mutex_);
-  std::vector<v1::Record> all;
-  all.reserve(records_.size());
-  for (const auto& entry : records_) all.push_back(entry.second);
-  return all;
+  return {std::from_range, std::views::values(records_)};
 }
 
 Status ForEachIgnored(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,

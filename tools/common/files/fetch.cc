@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "replicator/log/record.h"
@@ -84,10 +85,7 @@ Result<std::vector<PlacedDocument>> ListDocuments(history::LogReader* log, const
     if (placed.index < listed.index) placed = std::move(listed);
   };
   RETURN_IF_ERROR(ForEachDocument(log, as_of, listing, take, unreadable));
-  std::vector<PlacedDocument> documents;
-  documents.reserve(by_path.size());
-  for (auto& [path, placed] : by_path) documents.push_back(std::move(placed));
-  return documents;
+  return {std::from_range, std::views::values(by_path) | std::views::as_rvalue};
 }
 
 }  // namespace kembar::files

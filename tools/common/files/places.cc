@@ -3,7 +3,7 @@
 
 #include <sys/stat.h>
 
-#include <cstdio>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -36,11 +36,7 @@ std::string PlaceItem(std::string_view source, const std::string& path) {
 
 std::string EncodePlace(const std::string& path, const Place& place) {
   nlohmann::ordered_json json = {{"path", EncodedPlacePath(path)}, {"owner", place.owner}};
-  if (place.directory) {
-    char mode[16];
-    std::snprintf(mode, sizeof mode, "%04o", place.mode);
-    json["directory_mode"] = mode;
-  }
+  if (place.directory) json["directory_mode"] = std::format("{:04o}", place.mode);
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <string_view>
 #include <unordered_map>
 
@@ -262,9 +263,7 @@ Status GoneRows::ReadLater(LogReader* log, const v1::AsOf& as_of) {
 // Rules 3 and 4, as a greedy matching in which each new row stands in for at most one. It works on
 // a copy, because a later record may still bring a row back by rule 1 or 2.
 std::vector<GoneRows::Fate> GoneRows::Fates() const {
-  std::vector<Fate> fates;
-  fates.reserve(rows_.size());
-  for (const OldRow& row : rows_) fates.push_back(row.fate);
+  std::vector<Fate> fates(std::from_range, std::views::transform(rows_, &OldRow::fate));
   if (!AllowsStandIns()) return fates;
   std::map<std::pair<uint32_t, uint64_t>, uint64_t> alike;
   std::vector<uint64_t> spare(packages_.size());

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <list>
+#include <ranges>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -126,10 +127,7 @@ Status FlushAgents(const client::LogHandle& handle, std::list<AwaitedAgent>* age
 }
 
 std::vector<AwaitedSource> ResultsOf(const std::list<AwaitedAgent>& agents) {
-  std::vector<AwaitedSource> results;
-  results.reserve(agents.size());
-  for (const AwaitedAgent& agent : agents) results.push_back(agent.result);
-  return results;
+  return {std::from_range, std::views::transform(agents, &AwaitedAgent::result)};
 }
 
 Status WakeAgent(const client::LogHandle& handle, AwaitedAgent* agent) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 
 #include "proto/wire/peer_revocations.h"
@@ -123,9 +124,7 @@ std::vector<Revocation> RevokedSerialsOf(const Revocations& file, const std::str
 }  // namespace
 
 Msg Unconfirmed::What() const {
-  std::vector<std::string> sites;
-  sites.reserve(members.size());
-  for (const std::string& member : members) sites.push_back(SiteName(member));
+  std::vector<std::string> sites(std::from_range, std::views::transform(members, SiteName));
   std::set<std::string> names;
   for (const Revocation& one : revocations)
     names.insert(one.who.substr(one.who.find('/', kIdentityScheme.size()) + 1));

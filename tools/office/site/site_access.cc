@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <future>
 #include <map>
+#include <ranges>
 
 #include "node/config/role.h"
 #include "node/service/clock.h"
@@ -165,10 +166,7 @@ Result<std::vector<CertificateHolder>> ListCertificateHolders(const SiteAccess& 
     }
   }
   if (error) return FileError(Msg("cannot use {}", {site.dir}), error);
-  std::vector<CertificateHolder> holders;
-  holders.reserve(newest.size());
-  for (const auto& [who, holder] : newest) holders.push_back(holder);
-  return holders;
+  return {std::from_range, std::views::values(newest)};
 }
 
 MemberSites ListMemberSites(const SiteAccess& site) {

@@ -2,6 +2,7 @@
 #include "tools/restore/changes/reference_checker.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "replicator/log/record.h"
 
@@ -86,9 +87,7 @@ Result<std::set<RowKey>> ReferenceChecker::FindMissing(const Parent& parent,
                                                        const Children& children) const {
   const TableName& table = parent.first;
   const std::vector<std::string>& columns = parent.second;
-  std::vector<RowKey> keys;
-  keys.reserve(children.size());
-  for (const auto& child : children) keys.push_back(child.first);
+  std::vector<RowKey> keys(std::from_range, std::views::keys(children));
   std::set<RowKey> unseen(keys.begin(), keys.end()), missing;
   size_t found = 0;
   const auto find = [&](const std::string& condition) -> Status {

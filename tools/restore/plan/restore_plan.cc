@@ -2,6 +2,7 @@
 #include "tools/restore/plan/restore_plan.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "replicator/log/record.h"
 #include "replicator/text/paragraphs.h"
@@ -63,9 +64,7 @@ Result<std::optional<DatabaseCopy>> PlanTables(history::LogReader* log, const Pl
 
 // Returns the keys, the one with the highest count first.
 std::vector<std::string> MostFrequentFirst(const std::map<std::string, uint64_t>& counts) {
-  std::vector<std::string> keys;
-  keys.reserve(counts.size());
-  for (const auto& [key, count] : counts) keys.push_back(key);
+  std::vector<std::string> keys(std::from_range, std::views::keys(counts));
   std::ranges::stable_sort(keys, std::greater{}, [&](const auto& key) { return counts.at(key); });
   return keys;
 }

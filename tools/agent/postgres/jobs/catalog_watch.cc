@@ -2,6 +2,7 @@
 #include "tools/agent/postgres/jobs/catalog_watch.h"
 
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 namespace kembar::agent {
@@ -81,9 +82,7 @@ std::set<TableName> CatalogWatch::ChangedExcluded(const postgres::CatalogStamp& 
   std::map<TableName, std::string> differing;
   std::ranges::set_symmetric_difference(now.excluded, sql_.excluded,
                                         std::inserter(differing, differing.end()));
-  std::set<TableName> tables;
-  for (const auto& [table, stamp] : differing) tables.insert(table);
-  return tables;
+  return {std::from_range, std::views::keys(differing)};
 }
 
 void CatalogWatch::NoteCopied(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied) {

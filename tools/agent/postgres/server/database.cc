@@ -2,6 +2,7 @@
 #include "tools/agent/postgres/server/database.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
@@ -81,9 +82,8 @@ std::vector<postgres::TableInfo> TableInventory::Unpublished() const {
 }
 
 std::string NamesText(const std::vector<TableName>& tables) {
-  std::vector<std::string> names;
-  names.reserve(tables.size());
-  for (const TableName& table : tables) names.push_back(table.Display());
+  std::vector<std::string> names(std::from_range,
+                                 std::views::transform(tables, &TableName::Display));
   return sql::NamesText(names);
 }
 

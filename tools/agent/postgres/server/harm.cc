@@ -2,6 +2,7 @@
 #include "tools/agent/postgres/server/harm.h"
 
 #include <algorithm>
+#include <ranges>
 #include <sstream>
 
 #include "replicator/base/msg.h"
@@ -87,9 +88,8 @@ std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const common::PostgresCo
   if (!facts.given_up.empty()) alarms.push_back({Condition::kSlotGivenUp, {facts.given_up}});
   if (!facts.fatal_settings.empty())
     alarms.push_back({Condition::kRestartWillFail, {facts.fatal_settings.front().name}});
-  std::vector<std::string> failing;
-  failing.reserve(facts.failing.size());
-  for (const TableName& table : facts.failing) failing.push_back(table.Display());
+  std::vector<std::string> failing(std::from_range,
+                                   std::views::transform(facts.failing, &TableName::Display));
   if (!failing.empty()) alarms.push_back({Condition::kUpdatesFail, {sql::NamesText(failing)}});
   return alarms;
 }
