@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # The installed tree. `cmake --install build` installs it, and the packages only wrap it. Its components are node,
-# agent and tools, as the Debian packages, and setup for systems without those.
+# agent and tools, as the Debian packages, runtime, which each of them needs, and setup for systems without those.
 #
 # This folder is also a project by itself, for programs that are built already: cmake -S deploy -B DIR -DKEMBAR_BIN=DIR
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
-  cmake_minimum_required(VERSION 3.25)
+  cmake_minimum_required(VERSION 4.4)
   project(kembar_tree LANGUAGES NONE)
+  set(KEMBAR_GXX g++)
+  include(runtime.cmake)
 else()
   set(KEMBAR_BIN ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   # The programs find these beside themselves (node/service/host.h), also in the build directory.
@@ -95,6 +97,8 @@ install(PROGRAMS ../tools/reader/kembar_read.py client/example.py DESTINATION sh
 install(DIRECTORY ../proto/kembar DESTINATION share/kembar/proto COMPONENT tools)
 install(SCRIPT manual.cmake COMPONENT tools)
 kembar_install_examples(tools config/thresholds.toml monitoring/alerts.yml monitoring/dashboard.json)
+
+install(DIRECTORY ${KEMBAR_RUNTIME} DESTINATION lib COMPONENT runtime)
 
 install(PROGRAMS setup.sh DESTINATION bin RENAME kembar-setup COMPONENT setup)
 install(FILES ../LICENSE DESTINATION share/licenses/kembar COMPONENT setup)

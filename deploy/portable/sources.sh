@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Downloads Debian's source packages of all libraries in a portable installer, in exactly the bundled versions. The GPL
-# and the LGPL require that of whoever distributes it. It uses this machine's mirrors, and leaves apt's state alone.
+# Downloads the sources of all libraries in a portable installer, in exactly the bundled versions: Debian's source
+# packages, and GCC for the C++ runtime. The GPL and the LGPL require that of whoever distributes an installer.
+# It uses this machine's mirrors of Debian, and leaves apt's state alone.
 # Usage: sources.sh PORTABLE.tar.gz SOURCES.tar
 set -euo pipefail
 fail() { echo "error: $*" >&2; exit 1; }
@@ -23,4 +24,6 @@ apt=(apt-get -q -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$wor
 "${apt[@]}" update
 env -C "$work/sources" "${apt[@]}" source --download-only --only-source "${wanted[@]}" ||
   fail "a source package is missing (hint: Debian drops outdated versions; upgrade this machine, and build again)"
+gcc=$(tar -xzOf "$1" opt/kembar/share/licenses/gcc-runtime/README | sed -n 's/^Source: //p')
+curl -fsSL --output-dir "$work/sources" --remote-name "$gcc" || fail "the source of GCC could not be fetched from $gcc"
 tar -cf "$2" -C "$work" --owner=root:0 --group=root:0 --sort=name sources
