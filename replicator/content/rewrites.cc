@@ -154,7 +154,7 @@ class Rewrites::Reader {
       const auto next = capture::TableRecord::Of(record.item, record.payload, index, 0);
       if (!next.shape) continue;
       history_.Take(next);
-      const capture::TableShape& first = *history_.Of(name).front().shape;
+      const capture::TableShape& first = *history_.Of(name).begin()->shape;
       if (!std::ranges::equal(first.columns, next.shape->columns, {}, &capture::Column::name,
                               &capture::Column::name))
         changes.columns = true;

@@ -94,7 +94,7 @@ SchemaHistory::Records SchemaHistory::Current(const TableName& name, uint64_t in
 
 const TableShape* SchemaHistory::ShapeAt(const TableName& name, uint64_t index) const {
   const Records all = Of(name, index);
-  return !all.empty() && all.back().shape ? &*all.back().shape : nullptr;
+  return !all.empty() && all.back().shape ? &*all.rbegin()->shape : nullptr;
 }
 
 const TableRecord* SchemaHistory::LastCopy(const TableName& name, uint64_t index) const {
