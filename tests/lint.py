@@ -3,13 +3,12 @@
 """Reads the source files with a compiler. There are four checks:
 
   alone    compiles each file of the product by itself.
-  tidy     runs clang-tidy on every file, also on the tests.
+  tidy     runs clang-tidy on every file, also on the tests. ONLY_IN_NEW_CODE counts only in new lines (new_code.py).
   gcc      lets g++ read the product with the warnings of the release, which the first tier does not build.
   analyze  runs clang's static analyzer along the paths of the product. It is too slow for tests/run.sh.
 
 clang-tidy spends much of its time on the headers of libraries. So it reads many files together
-(TIDY_GROUPS), and the names in their anonymous namespaces must differ. The plugin tidy_scope.cpp keeps its checks in
-the code of the project.
+(TIDY_GROUPS), and the names in their anonymous namespaces must differ.
 
 Usage: lint.py alone|tidy|gcc|analyze BUILD_DIR [JOBS]. BUILD_DIR is a build by clang with at least the target
 kembar_grpc_pch, because its generated and precompiled headers are used. Prints what was found; exit status 1 if there was anything.
@@ -23,10 +22,11 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 import tempfile
+
+import new_code
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PRODUCT = ("tools", "node", "replicator", "proto/wire")  # the largest first
@@ -36,6 +36,8 @@ COSTLY = ("<spdlog/", "<nlohmann/json.hpp", "<rocksdb/", "<CLI/", ".grpc.pb.h") 
 ENTRIES = ("main", "LLVMFuzzerTestOneInput")  # several files of a group define these
 # The speed of tests' own code does not matter, and GoogleTest's fixtures have protected destructors.
 NOT_IN_TESTS = ["--checks=-performance-*,-cppcoreguidelines-virtual-class-destructor"]
+# These checks are younger than the code in which they find something.
+ONLY_IN_NEW_CODE = set()
 ANALYZER = ["--checks=-*,clang-analyzer-*,-clang-analyzer-cplusplus.NewDeleteLeaks",
             *(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))]
 
@@ -162,22 +164,11 @@ def gcc(build, folders):
                 joined(build, folders, "gcc-")], build)
 
 
-def clang_tidy(build, *arguments):
-    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"--load={build}/tidy_scope.so",
-                *arguments, "--", *options_of(build)], build)
-
-
-def build_plugin(build):
-    """A plugin that hid our own code would let everything pass. So clang-tidy must find a planted mistake with it."""
-    llvm = os.path.dirname(os.path.dirname(os.path.realpath(shutil.which("clang-tidy"))))
-    failed = run([f"{llvm}/bin/clang++", "-std=c++17", "-shared", "-fPIC", f"-isystem{llvm}/include",
-                  f"{ROOT}/tests/tidy_scope.cpp", "-o", "tidy_scope.so"], build)
-    if failed:
-        sys.exit("\n".join([*failed, "hint: deploy/install-deps.sh test installs the headers of clang"]))
-    with open(f"{build}/tidy-planted.cc", "w", encoding="utf-8") as file:
-        file.write("#include <string>\nauto Twice(std::string a) { auto b = std::move(a); return a + b; }\n")
-    if not any("bugprone-use-after-move" in line for line in clang_tidy(build, file.name)):
-        sys.exit(f"error: with tests/tidy_scope.cpp, clang-tidy misses the mistake in {file.name}")
+def counts(finding, new_lines):
+    place = re.fullmatch(r"(.*?):(\d+):\d+: .* \[([^],]*),-warnings-as-errors\]", finding)
+    if not place or place[3] not in ONLY_IN_NEW_CODE:
+        return True
+    return any(int(place[2]) in lines for lines in new_lines.get(os.path.relpath(place[1], ROOT), []))
 
 
 def tidy(build, folders, analyze):
@@ -185,7 +176,11 @@ def tidy(build, folders, analyze):
     # The analyzer follows paths in included files only if the name of the main file has this word.
     together = joined(build, folders, "UnifiedSource-" if analyze else "tidy-")
     checks = ANALYZER if analyze else [] if folders[0] in PRODUCT else NOT_IN_TESTS
-    return clang_tidy(build, *checks, together)
+    library = [word for word in sources(build)[f"{ROOT}/node/main.cc"] if word.startswith("--gcc-install-dir=")]
+    found = run(["clang-tidy-22", "--quiet", f"--config-file={ROOT}/.clang-tidy", *checks, together, "--", *library,
+                 *options_of(build)], build)
+    new_lines = new_code.new_lines(ROOT)
+    return [finding for finding in found if counts(finding, new_lines)]
 
 
 def run(command, directory):
@@ -208,7 +203,7 @@ def project_files(*patterns):
 def fingerprint():
     """A digest of every file that can change the result."""
     digest = hashlib.sha256()
-    for name in project_files("*.h", "*.cc", "*.cpp", "*.proto", "*CMakeLists.txt", ".clang-tidy", "tests/lint.py"):
+    for name in project_files("*.h", "*.cc", "*.proto", "*CMakeLists.txt", ".clang-tidy", "tests/lint.py"):
         with open(os.path.join(ROOT, name), "rb") as file:
             digest.update(name.encode() + hashlib.sha256(file.read()).digest())
     return digest.hexdigest()
@@ -231,7 +226,6 @@ def main():
         elif what == "gcc":
             work = [pool.submit(gcc, build, folders) for folders in TIDY_GROUPS if folders[0] in PRODUCT]
         else:
-            build_plugin(build)
             groups = [group for group in TIDY_GROUPS if what == "tidy" or group[0] in PRODUCT]
             work = [pool.submit(tidy, build, folders, what == "analyze") for folders in groups]
         found = sorted({line for job in work for line in job.result()})

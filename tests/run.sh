@@ -179,12 +179,6 @@ parse_options() {
 
 wants() { [[ " ${labels[*]} " == *" $1 "* ]]; }
 
-# Each version of clang-format and clang-tidy has other rules. The project follows those of Debian 12, where CI runs.
-has_other_rules() { "$1" --version | grep -qE 'version (1[5-9]|[2-9][0-9])\.'; }
-skips_for_rules() {  # program
-  has_other_rules "$1" && results+=(--skipped "$1: the project follows the rules of version 14")
-}
-
 began=$(date +%s)
 stage=0
 stages=0
@@ -230,7 +224,7 @@ work_ahead() {
   ahead_lint() { in_turn "$quickstart/lint" "${idle[@]}" tests/lint.py "$1" "$quickstart" "$jobs"; }
   {
     set +e
-    wants lint && { has_other_rules clang-tidy || ahead_lint tidy; } && ahead_lint gcc
+    wants lint && ahead_lint tidy && ahead_lint gcc
     { wants sanitizer || wants fuzz; } && ahead_build asan all
     $long && wants sanitizer && ahead_build tsan all
     wants alone && ahead_build quickstart kembar_grpc_pch && ahead_lint alone
@@ -323,14 +317,9 @@ run_thread_sanitizer() {
   GTEST_FILTER='-Damaged*:ExchangeTest.*:*UnderRandomOperations' run_units_in "$root/build-tsan"
 }
 
-run_format() {
-  git ls-files --cached --others --exclude-standard -- '*.h' '*.cc' '*.cpp' | xargs -r clang-format --dry-run -Werror
-}
-
 # A check as tests/lint.py has it.
 run_lint() {  # check
   title "lint: $1"
-  if [ "$1" = tidy ] && skips_for_rules clang-tidy; then return 0; fi
   build quickstart "$quickstart" kembar_grpc_pch || return 0
   count_check "$1" in_turn "$quickstart/lint" tests/lint.py "$1" "$quickstart" "$jobs"
 }
@@ -348,7 +337,7 @@ run_structure() {
 
 run_cheap_linters() {
   title "lint: the format and the scripts"
-  skips_for_rules clang-format || count_check clang-format run_format
+  count_check clang-format python3 -B tests/new_code.py .
   count_check "flake8, mypy and shellcheck" python3 -B tests/lint_scripts.py .
 }
 

@@ -20,7 +20,7 @@ PRESETS = """{"version": 6, "configurePresets": [
   {"name": "asan", "generator": "Ninja"}]}"""
 
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(tiny NONE)
 enable_testing()
 set(KEMBAR_ALL_TESTS ON)
@@ -105,9 +105,8 @@ class Run(unittest.TestCase):
             "CMakeLists.txt": PROJECT % {"python": sys.executable, "kembar_long": kembar_long},
             "google.cc": GOOGLE,
             "deploy/install-deps.sh": '#!/bin/sh\necho "$*" >build-packages\n',
-            **{f"bin/{name}": "#!/bin/sh\n" for name in ("clang-format", "clang-tidy")},
             **{f"tests/{name}.py": f"#!{sys.executable}\nimport sys\nprint('ran {name}', sys.argv[1])\n"
-               for name in ("structure", "texts", "lint_scripts", "lint")},
+               for name in ("structure", "texts", "lint_scripts", "lint", "new_code")},
             "tests/harness/harness.py": '"""A docstring may name docs/guide.md."""\n',
             "tests/harness/pages.py": "PAGE = 'docs/guide.md'\n",
             "tests/e2e/CMakeLists.txt": re.sub(r"set\(short_list [^)]*", "set(short_list e2e_kill_primary_test",
@@ -129,7 +128,7 @@ class Run(unittest.TestCase):
     def check(self, arguments, code, last_line, *texts):
         done = subprocess.run([self.root / "tests/run.sh", *arguments.split()], stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, check=False,
-                              env={**ENVIRONMENT, "PATH": f"{self.root}/bin:{os.environ['PATH']}"})
+                              env=ENVIRONMENT)
         self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (code, last_line), done.stdout)
         for text in texts:
             self.assertIn(text, done.stdout.split("=== done")[-1])
@@ -147,9 +146,9 @@ class Run(unittest.TestCase):
 
     def test_ci_runs_the_short_list_first_and_then_all_the_rest_once(self):
         said = self.check("--ci", 0, "14 passed, 0 failed, 4 skipped")
-        self.assertEqual(ran(said)[:6], ["structure .", "texts .", "unit_tiny", "e2e_kill_primary_test", "google",
-                                         "lint_scripts ."])
-        self.assertCountEqual(ran(said)[6:], ["e2e_some_test", "e2e_none_test", "office_plain_test",
+        self.assertEqual(ran(said)[:7], ["structure .", "texts .", "unit_tiny", "e2e_kill_primary_test", "google",
+                                         "new_code .", "lint_scripts ."])
+        self.assertCountEqual(ran(said)[7:], ["e2e_some_test", "e2e_none_test", "office_plain_test",
                                               "formats_plain_test", "tool", "lint tidy", "lint gcc"])
         self.assertNotIn("leaves out", said)
         self.assertEqual(self.packages(), "test-short test-first lint-scripts lint-cpp")
