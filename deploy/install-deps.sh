@@ -45,10 +45,11 @@ packages_of() {  # sets...
       test-long)
         packages_of test-first package
         echo bindfs vde-wirefilter rsync restic golang-go golang-golang-x-mod-dev time busybox-static buildah ;;
+      old-releases) echo cmake clang ;;  # tests/formats/releases.py
       lint-scripts) echo git flake8 mypy shellcheck ;;
       lint-cpp) packages_of clang; echo git clang-format-22 clang-tidy-22 libclang-rt-22-dev ;;
       sanitizers) packages_of clang; echo git libclang-rt-22-dev llvm-22 ;;  # also for fuzzing and coverage
-      test) packages_of test-long lint-scripts lint-cpp sanitizers ;;
+      test) packages_of test-long old-releases lint-scripts lint-cpp sanitizers ;;
       # The systems that kembar-bench compares Kembar with.
       compare) packages_of test-long; echo etcd-server redis-server ;;
       *) echo "error: there is no set of packages '$name' (hint: see the list in $0)" >&2; exit 2 ;;

@@ -4,7 +4,7 @@
 #
 # A row can use only rows before it, so there is no circle. Within one top folder, the name of that folder is left out.
 # Of a folder after TYPES, the row takes only declarations, and is not linked with it.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 function(kembar_layer folder library)
   cmake_parse_arguments(row "" "" "USES;TYPES" ${ARGN})

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the manual: the README, all pages of docs/, and each file to which a link of these leads. Each file keeps
 # the place that it has in the source tree, so every link works without a network.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(REAL_PATH ${CMAKE_CURRENT_LIST_DIR}/.. top)
 file(GLOB_RECURSE waiting ${top}/docs/*.md)
 list(APPEND waiting ${top}/README.md)

@@ -15,6 +15,7 @@ done
 build() {
   local needs=quickstart programs=(kembard kembarctl)
   if [ "$mode" = import ]; then needs=clang; else programs+=(kembar-agent); fi
+  "$repository/deploy/toolchain.sh" check g++ cmake
   echo "Building Kembar"
   tell "on a fresh machine with two processors, this step takes three to ten minutes"
   "$repository/deploy/install-deps.sh" "$needs" 2>&1 | tell_all ||

@@ -20,4 +20,9 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - run: deploy/toolchain.sh install /usr/local
       - run: .ci/run

@@ -18,6 +18,11 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - run: deploy/toolchain.sh install /usr/local
       # The portable installers copy this system's libraries, and Debian offers only the sources of current ones.
       - run: apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y upgrade
       - run: .ci/release build "$GITHUB_REF_NAME"

@@ -19,7 +19,7 @@ LASTING = ("files-not-recorded", "config-mistaken")
 
 
 class MixedTools(NotifyCase, DocumentsCase):
-    VERSION = "0.8.0"
+    VERSION = "0.9.0"
 
     def setUp(self):
         super().setUp()
@@ -150,6 +150,10 @@ class MixedTools(NotifyCase, DocumentsCase):
         self.mail.received.clear()
         self.notify(code=1)
         self.assertIn("files-not-recorded", "".join(self.mail.received), "only the state file has held it back")
+
+
+class With080(MixedTools):
+    VERSION = "0.8.0"
 
 
 class With070(MixedTools):

@@ -10,7 +10,7 @@ from cluster import BIN, Agent, main, program, run, say, wait_for
 from frozen import kembard, read, root_of
 from load import Load, check_acked
 from pg_case import PgTest
-from releases import RELEASES, programs_of, using
+from releases import COMMITS, programs_of, using
 
 TODAY = BIN
 
@@ -89,7 +89,7 @@ class VersionsTest(PgTest):
         return cluster, office
 
     def test_the_newest_release_fails_over_with_today_and_comes_back(self):
-        old = programs_of(RELEASES[-1])
+        old = programs_of(COMMITS["0.9.0"])
         cluster, office = self.fail_over_in_both_directions_with_either_tool(old)
         for daemon in (cluster["tebo"], office.agent):
             self.restart(daemon, old)

@@ -7,7 +7,7 @@ import os
 import shutil
 import unittest
 
-from cluster import run
+from cluster import SOURCE, run
 
 CACHE = os.environ.get("KEMBAR_SYSTEMS", "/var/tmp/kembar-systems")
 PARTS = os.path.join(CACHE, "parts")
@@ -82,6 +82,11 @@ def centos_7_headers() -> str:
                  'CONDA_OVERRIDE_GLIBC=2.17 micromamba create --yes --quiet --prefix "$1" --override-channels'
                  " --channel conda-forge sysroot_linux-64=2.17 kernel-headers_linux-64=3.10.0")
     return os.path.join(made, "x86_64-conda-linux-gnu", "sysroot", "usr", "include")
+
+
+def toolchain() -> str:
+    """GCC and CMake, as the README installs them. They work only at this path."""
+    return _made(os.path.join(CACHE, "toolchain"), "micromamba", f'"{SOURCE}/deploy/toolchain.sh" install "$1"')
 
 
 def debian_13() -> str:

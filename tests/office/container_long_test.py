@@ -3,7 +3,8 @@
 # Tier: long
 # Subjects: deploy
 """buildah makes the image of deploy/Containerfile, and runs the demo and a trial in it. debootstrap makes its base,
-so no registry of images is needed. The image gets the programs under test, and compiles nothing."""
+and this machine's micromamba the other image, so no registry of images is needed. The image gets the programs under
+test, and compiles nothing."""
 import json
 import os
 import shutil
@@ -11,6 +12,8 @@ import shutil
 from cluster import BIN, SOURCE, main, run
 from roots import RELEASE, fetch, mirror
 from trial_case import TrialCase
+
+CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 
 
 class Container(TrialCase):
@@ -27,17 +30,25 @@ class Container(TrialCase):
         shutil.copy(self.path("unsafe-io", "force-unsafe-io\n"), root + "/etc/dpkg/dpkg.cfg.d")
         self.buildah("commit", "--rm", base, "localhost/base")
 
+    def make_micromamba_image(self):
+        image = self.buildah("from", "scratch")
+        self.buildah("copy", image, shutil.which("micromamba"), "/bin/micromamba")
+        self.buildah("copy", image, CERTIFICATES, CERTIFICATES)
+        self.buildah("commit", "--rm", image, "localhost/micromamba")
+
     def test_the_demo_and_a_trial(self):
         if os.geteuid() != 0 or not shutil.which("buildah"):
             self.skipTest("an image needs root and buildah")
         self.make_base()
+        self.make_micromamba_image()
         source = shutil.copytree(SOURCE, self.path("source"), symlinks=True, ignore=lambda folder, names: [
             name for name in names if folder == SOURCE and name.startswith(("build", "var", ".git", ".cache"))])
         os.mkdir(source + "/programs")
         for name in ("kembard", "kembarctl", "kembar-agent", "kembar-notify"):
             shutil.copy(os.path.join(BIN, name), source + "/programs")
         self.buildah("build", "--pull-never", "--build-arg", "BASE=localhost/base", "--build-arg",
-                     "KEMBAR_BIN=programs", "-t", "localhost/kembar", "-f", source + "/deploy/Containerfile", source)
+                     "MICROMAMBA=localhost/micromamba", "--build-arg", "KEMBAR_BIN=programs",
+                     "-t", "localhost/kembar", "-f", source + "/deploy/Containerfile", source)
         container = self.buildah("from", "--pull-never", "localhost/kembar")
         command = json.loads(self.buildah("inspect", container))["OCIv1"]["config"]["Entrypoint"]
 

@@ -28,11 +28,22 @@ class FirstToLastTest(OfficeTest):
         terminal.finish()
         self.step(line)
 
+    def check_each_package_has_its_runtime(self, server):
+        """The server has no compiler, and Debian's own C++ library is too old for the programs."""
+        self.assertEqual(server.try_shell("command -v g++ cc").out, "")
+        for package, program in (("node", "kembard"), ("node", "kembar-notify"), ("agent", "kembar-agent"),
+                                 ("tools", "kembarctl")):
+            folder = f"/usr/lib/kembar-{package}"
+            self.assertEqual(server.shell(f"ldd /usr/bin/{program} | grep -oE '/\\S*/lib(stdc..|gcc_s)\\.so' | sort"),
+                             f"{folder}/libgcc_s.so\n{folder}/libstdc++.so\n")
+            self.assertIn("GCC RUNTIME LIBRARY EXCEPTION", server.shell(f"cat {folder}/copyright"))
+
     def test_protect_take_over_leave_and_unprotect(self):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
         tebo, jambi = self.tebo, self.jambi
         reader = Reader(self.servers, self.application)
         reader.install(self.systems)
+        self.check_each_package_has_its_runtime(tebo)
         reader.set_up()
         self.assert_test_mails()
         tebo.shell("systemctl stop kembar-agent")

@@ -302,6 +302,10 @@ class From080(From050):
     VERSION = "0.8.0"
 
 
+class From090(From050):
+    VERSION = "0.9.0"
+
+
 class From020(OldOffice):
     VERSION, WARM_ROLE = "0.2.0", ("kembar", "REPLICATION")
 

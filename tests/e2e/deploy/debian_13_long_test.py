@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
-"""Both commands of the README work in a fresh clone on a minimal Debian 13, with its own compilers and libraries."""
+"""Both commands of the README work in a fresh clone on a minimal Debian 13, with its own libraries and clang.
+GCC and CMake are those that deploy/toolchain.sh installs."""
 import os
 import pathlib
 import shutil
@@ -9,14 +10,14 @@ import subprocess
 
 from cluster import SOURCE, ClusterTest, die_with_parent, main, run, wait_for
 from printed import README, printed
-from systems import DEBIAN_13
+from systems import DEBIAN_13, toolchain
 
-# $1: the root. $2: a command. The mounts and all processes end with the namespaces.
+# $1: the root. $2: a command. $3: the folder of GCC and CMake. The mounts and all processes end with the namespaces.
 ENTER = """
-mount --bind "$1" "$1"
+mount --bind "$1" "$1"; mkdir -p "$1$3"; mount --bind "$3" "$1$3"
 mount --rbind /dev "$1/dev"; mount --rbind /sys "$1/sys"; mount -t proc proc "$1/proc"
 cd "$1"; pivot_root . mnt; umount --lazy /mnt
-cd /kembar; env -i PATH=/usr/sbin:/usr/bin HOME=/root bash -c "$2"
+cd /kembar; env -i PATH="$3/bin:/usr/sbin:/usr/bin" HOME=/root bash -c "$2"
 """
 
 
@@ -26,7 +27,8 @@ class Debian13(ClusterTest):
         said = pathlib.Path(self.path(f"{os.path.basename(command)}.log"))
         with said.open("wb") as terminal:
             process = self.enterContext(subprocess.Popen(
-                ["unshare", "--mount", "--pid", "--kill-child", "bash", "-ec", ENTER, "-", self.root, command],
+                ["unshare", "--mount", "--pid", "--kill-child", "bash", "-ec", ENTER, "-", self.root, command,
+                 toolchain()],
                 stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal, preexec_fn=die_with_parent))
         self.addCleanup(process.kill)
         return process, said

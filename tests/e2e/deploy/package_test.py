@@ -183,6 +183,8 @@ class PackageTest(unittest.TestCase):
         self.assertIn("glibc=2.", tebo.shell("cat /t/opt/kembar/share/licenses/README"))
         tebo.shell("test -x /t/opt/kembar/share/kembar/kembar_read.py")
         tebo.shell("cd /t/opt/kembar/share/licenses && ls {libc6,openssl,libpq5}/copyright common-licenses/LGPL-2.1")
+        runtime = tebo.shell("cd /t/opt/kembar/share/licenses/gcc-runtime && cat README copyright")
+        self.assertRegex(runtime, r"(?s)\nSource: \S+/gcc-[\d.]+\.tar\.xz\n.*GCC RUNTIME LIBRARY EXCEPTION")
         self.assertNotRegex(tebo.shell("rpm -qp --requires --provides /mnt/*.rpm"), r"\.so|python|Zstd")
 
     def test_each_installer_has_a_manual_whose_links_work(self):

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
-"""Runs .ci/release in a tiny tree. Scripts stand in for deploy/package.sh, apt-get and gh, so it needs no network."""
+"""Runs .ci/release in a tiny tree. Scripts stand in for deploy/package.sh, apt-get, curl and gh, so it needs no
+network."""
 import hashlib
 import os
 import pathlib
@@ -17,6 +18,8 @@ TREE = {
     "deploy/package.sh": '#!/bin/sh\nmkdir -p "$1"; printf new >"$1/kembar-node_1.2.3.deb"\n'
                          'tar -czf "$1/kembar-portable-1.2.3.tar.gz" opt\n',
     "opt/kembar/share/licenses/README": "Text.\n\nPACKAGE SOURCE=VERSION\nlibc6 glibc=2.36-9\nlibgmp10 gmp=2:6.2\n",
+    "opt/kembar/share/licenses/gcc-runtime/README": "Text.\nSource: https://gnu.example/gcc-16.2.0.tar.xz\n",
+    "bin/curl": '#!/bin/sh\nfor url; do :; done; touch "$3/${url##*/}"\n',
     "bin/apt-get": '#!/bin/sh\nfor word; do case $word in [a-z]*=*) touch "$word.dsc";; esac; done\n',
     "deploy/install-deps.sh": "#!/bin/sh\n",
     "bin/gh": '#!/bin/sh\nprintf "%s\\n" "$@"\n',
@@ -41,7 +44,8 @@ class ReleaseScriptTest(ClusterTest):
         self.assertEqual((folder / "SHA256SUMS").read_text(encoding="ascii").splitlines(),
                          [f"{hashlib.sha256((folder / name).read_bytes()).hexdigest()}  {name}" for name in names])
         with tarfile.open(folder / names[0]) as sources:
-            self.assertEqual(sources.getnames()[2:], ["sources/glibc=2.36-9.dsc", "sources/gmp=2:6.2.dsc"])
+            self.assertEqual(sources.getnames()[2:],
+                             ["sources/gcc-16.2.0.tar.xz", "sources/glibc=2.36-9.dsc", "sources/gmp=2:6.2.dsc"])
         self.assertCountEqual(self.release("publish", "v1.2.3").out.partition("--")[0].split(), [
             "release", "create", "v1.2.3", *(f"build/release/{name}" for name in ("SHA256SUMS", *names))])
         self.path("build/release/kembar-node_1.2.3.deb", "changed")
@@ -58,6 +62,11 @@ class ReleaseScriptTest(ClusterTest):
     def test_nothing_is_published_without_the_sources(self):
         self.path("bin/apt-get", '#!/bin/sh\ncase $* in *update) ;; *) exit 100;; esac\n')
         self.assert_one_line_error(self.release("build", "v1.2.3"), "source package is missing", code=1)
+        self.assertNotIn("create", self.release("publish", "v1.2.3").out)
+
+    def test_nothing_is_published_without_the_source_of_the_runtime(self):
+        self.path("bin/curl", "#!/bin/sh\nexit 22\n")
+        self.assert_one_line_error(self.release("build", "v1.2.3"), "source of GCC", code=1)
         self.assertNotIn("create", self.release("publish", "v1.2.3").out)
 
     def test_the_tag_must_fit_the_version_and_the_changelog(self):
