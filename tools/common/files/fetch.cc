@@ -85,7 +85,7 @@ Result<std::vector<PlacedDocument>> ListDocuments(history::LogReader* log, const
     if (placed.index < listed.index) placed = std::move(listed);
   };
   RETURN_IF_ERROR(ForEachDocument(log, as_of, listing, take, unreadable));
-  return {std::from_range, std::views::values(by_path) | std::views::as_rvalue};
+  return std::vector(std::from_range, std::views::values(by_path) | std::views::as_rvalue);
 }
 
 }  // namespace kembar::files

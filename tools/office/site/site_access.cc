@@ -166,7 +166,7 @@ Result<std::vector<CertificateHolder>> ListCertificateHolders(const SiteAccess& 
     }
   }
   if (error) return FileError(Msg("cannot use {}", {site.dir}), error);
-  return {std::from_range, std::views::values(newest)};
+  return std::vector(std::from_range, std::views::values(newest));
 }
 
 MemberSites ListMemberSites(const SiteAccess& site) {
