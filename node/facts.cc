@@ -199,8 +199,8 @@ NodeState NodeParts::Collect(Engine::Statuses logs, Asker asker) const {
 void NodeParts::RefreshStatus() {
   Result<Engine::Statuses> logs = engine->ReadStatus({});
   if (!logs.ok()) return;  // the engine stops
-  status_cache.Refresh([this](auto all) { return Collect(std::move(all), Asker::kNobody); },
-                       *std::move(logs));
+  const auto collect = [this](auto all) { return Collect(std::move(all), Asker::kNobody); };
+  outages->Note(status_cache.Refresh(collect, *std::move(logs)));
 }
 
 // These two must touch nothing that may wait for the disk. Such facts belong in Collect.
@@ -224,7 +224,7 @@ NodeSnapshot NodeParts::Snapshot() {
   snapshot.stats = engine->stats();
   snapshot.process = ReadProcessUse();
   snapshot.delays = delays.get();
-  snapshot.recording = recording.get();
+  snapshot.outages = outages.get();
   return snapshot;
 }
 

@@ -92,6 +92,7 @@ Status NodeParts::OpenStore() {
                                                .cache_of = store->database()}));
   disk = std::make_unique<DiskWatch>(config.data);
   delays = std::make_unique<DelayHistory>(config.data);
+  outages = std::make_unique<OutageHistory>(store.get(), config.data);
   const BlobStats stats = blobs->Stats();
   LogInfo("blobs_open chunks={} bytes={} damaged={}", stats.chunks, stats.bytes, stats.aside);
   return {};
@@ -410,8 +411,7 @@ void NodeParts::Watch() {
   CheckDisk();
   SettleEnds();
   if (watches % kCertificatesEveryWatches == 0) CheckCertificates();
-  if (watches++ % kDelaysEveryWatches == 0)
-    NoteDelays(engine.get(), *store, *sources, recording.get(), delays.get());
+  if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), delays.get());
   std::string error = engine->stats().store_error;
   if (!error.empty()) {
     error = Msg("the store is closed after a failed write: {}", {error}).English();
@@ -451,6 +451,7 @@ Status NodeParts::Stop() {
   directory.ExitIfCovered();
   watch.Stop();
   refresh.Stop();
+  if (web) outages->Note(Snapshot());  // an outage of this site may begin now
   status_cache.Stop();
   if (hooks) hooks->Stop();
   if (web) web->Stop();

@@ -25,13 +25,13 @@
 #include "node/store/rocks_store.h"
 #include "node/view/follower.h"
 #include "node/view/package_counts.h"
-#include "node/view/recording.h"
 #include "node/view/recovery_points.h"
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
 #include "node/view/status_cache.h"
 #include "node/watch/data_directory.h"
 #include "node/watch/hooks.h"
+#include "node/watch/outage_history.h"
 #include "node/watch/watch.h"
 #include "node/web.h"
 
@@ -119,7 +119,7 @@ struct NodeParts {
   std::unique_ptr<SpotChecks> spot_checks;
   std::unique_ptr<SourceTracker> sources;
   std::unique_ptr<RecoveryPoints> recovery_points;
-  std::unique_ptr<RecordingHistory> recording = std::make_unique<RecordingHistory>();
+  std::unique_ptr<OutageHistory> outages;
   std::unique_ptr<RefusedWriters> refused_writers;
   std::unique_ptr<PackageCounter> package_counter;
   std::unique_ptr<CheckpointNotary> notary;

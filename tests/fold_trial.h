@@ -117,7 +117,8 @@ class FoldTrial {
       for (const Alarm& alarm : alarms) output += AlarmText(alarm, language) + "\n";
       for (const Alarm& note : NodeNotes(node)) output += AlarmText(note, language) + "\n";
     }
-    Note(FindLatestOutage(store_, node, log_, 0).status());
+    RecordingHistory recording;
+    Note(FindOutages(store_, node, log_, 0, {}, &recording).status());
     Note(ArrivingAfter(store_, log_, taken, facts, now_us_).status());
   }
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <cmath>
 #include <vector>
 
@@ -20,53 +19,6 @@ namespace {
 
 constexpr int64_t kPlotTopMs = 86'400'000;  // longer delays are clipped
 constexpr int64_t kDaysOfStrip = 30;
-constexpr int64_t kLinkLateMs = 60'000;
-constexpr int64_t kSourceLateMs = 600'000;  // where the configuration sets no limit
-constexpr int64_t kQuarterHourUs = kOneDay.slot_s * 1'000'000;
-
-// One of the delays of SlotDelays.
-struct DelayKind {
-  int64_t Delays::*longest_ms;
-  uint32_t SlotDelays::*quarters;
-};
-constexpr DelayKind kLinkDelay{&Delays::other_site_ms, &SlotDelays::other_site_quarters};
-constexpr DelayKind kSourceDelay{&Delays::source_ms, &SlotDelays::source_quarters};
-constexpr DelayKind kBacklogDelay{&Delays::backlog_ms, &SlotDelays::source_quarters};
-
-struct MeasuredSlot {
-  int64_t begin_us = 0;
-  int64_t longest_ms = -1;        // -1: nothing was measured
-  int64_t first_measured_us = 0;  // exact to a quarter of an hour
-  int64_t missing_us = 0;         // how long nothing was measured, although the log existed
-  int64_t last_missing_us = 0;    // the beginning of the last such quarter of an hour
-};
-
-// The oldest slot comes first. The quarter of an hour that is not over yet is never missing.
-std::vector<MeasuredSlot> MeasuredSlots(const NodeSnapshot& node, const std::string& log,
-                                        const DelaySpan& span, const DelayKind& kind) {
-  const int64_t slot_us = span.slot_s * 1'000'000;
-  int64_t begin_us = (node.wall_us / slot_us - span.slots + 1) * slot_us;
-  const int64_t created_us = node.logs.at(log).drills.log_begun_us;
-  bool existed = false;  // a measurement also shows that the log existed
-  std::vector<MeasuredSlot> slots;
-  for (const SlotDelays& delays : node.delays->Of(log, span, node.wall_us)) {
-    MeasuredSlot& slot = slots.emplace_back(MeasuredSlot{begin_us, delays.*kind.longest_ms});
-    uint32_t quarters = delays.*kind.quarters;
-    slot.first_measured_us = begin_us;
-    if (quarters != 0) slot.first_measured_us += std::countr_zero(quarters) * kQuarterHourUs;
-    const int64_t end_us = std::min(begin_us + slot_us, node.wall_us);
-    for (int64_t at_us = begin_us; at_us + kQuarterHourUs <= end_us; at_us += kQuarterHourUs) {
-      const bool measured = (quarters & 1U) != 0;
-      quarters >>= 1U;
-      existed = existed || measured || (created_us != 0 && created_us <= at_us);
-      if (measured || !existed) continue;
-      slot.missing_us += kQuarterHourUs;
-      slot.last_missing_us = at_us;
-    }
-    begin_us += slot_us;
-  }
-  return slots;
-}
 
 // Returns where a bar ends, in percent from the top. The scale is logarithmic.
 int64_t HeightOf(int64_t ms) {
@@ -74,8 +26,8 @@ int64_t HeightOf(int64_t ms) {
   return 100 - std::lround(100 * std::clamp(part, 0.02, 1.0));
 }
 
-// One bar for each of the last 30 days: low if all was fine, tall for trouble, and an outline
-// where data is missing. A day of which nothing is expected is flat.
+// One bar for each of the last 30 days: low if all was fine, and tall for trouble. A day of which
+// nothing is expected is flat.
 class DayStrip {
  public:
   explicit DayStrip(HtmlPage* page) : page_(page) {}
@@ -88,8 +40,9 @@ class DayStrip {
     last_us = std::max(last_us, time_us);
   }
 
-  void NoteMissing(int64_t time_us) {
-    if (Day* const day = DayOf(time_us)) day->missing = true;
+  void NoteDays(int64_t from_us, int64_t to_us, bool fine) {
+    if (from_us <= to_us) Note(from_us, fine);
+    for (; to_us > from_us; to_us -= kDayUs) Note(to_us, fine);
   }
 
   // The newest of each kind; 0: there is none.
@@ -97,7 +50,7 @@ class DayStrip {
   int64_t troubled_us() const { return troubled_us_; }
 
   void Write(const MsgPattern& name, const std::string& summary) const {
-    std::string flat, fine, troubled, missing;
+    std::string flat, fine, troubled;
     for (size_t i = 0; i < days_.size(); ++i) {
       const Day& day = days_[i];
       const auto bar = [i](const std::string& top) {
@@ -105,26 +58,23 @@ class DayStrip {
       };
       if (day.troubled) {
         troubled += bar("0");
-      } else if (day.missing) {
-        missing += bar("0");
-        if (day.fine) flat += bar("10");
       } else if (day.fine) {
         fine += bar("10");
       } else {
         flat += bar("18");
       }
     }
-    page_->Html(R"(<div class=strip><div>{}<small{}>{}</small></div><svg aria-hidden=true )"
-                R"(preserveAspectRatio=none viewBox="0 0 297 20"><path d="{}"/>)"
-                R"(<path class=ok d="{}"/><path class=warn d="{}"/><path class=gap d="{}"/>)"
-                "</svg></div>\n",
-                {page_->Say(name), troubled.empty() && missing.empty() ? "" : " class=warn",
-                 summary, flat, fine, troubled, missing});
+    page_->Html(
+        R"(<div class=strip><div>{}<small{}>{}</small></div><svg aria-hidden=true )"
+        R"(preserveAspectRatio=none viewBox="0 0 297 20"><path d="{}"/>)"
+        R"(<path class=ok d="{}"/><path class=warn d="{}"/></svg></div>)"
+        "\n",
+        {page_->Say(name), troubled.empty() ? "" : " class=warn", summary, flat, fine, troubled});
   }
 
  private:
   struct Day {
-    bool fine = false, troubled = false, missing = false;  // each for some part of the day
+    bool fine = false, troubled = false;  // each for some part of the day
   };
 
   Day* DayOf(int64_t time_us) {
@@ -137,8 +87,8 @@ class DayStrip {
   int64_t fine_us_ = 0, troubled_us_ = 0;
 };
 
-// What a row says beside its measurements. The verdict does not wait for the thresholds of the
-// history, so a row begins with the present if that is not fine.
+// What a row says beside the outages. The verdict has other reasons too, so a row begins with the
+// present if that is not fine.
 struct RowRemarks {
   std::string present = {};
   bool troubled = false;  // the present is trouble
@@ -172,53 +122,36 @@ RowRemarks PresentRecording(const LogFacts& log, const LogVerdict& verdict, cons
   return {state == kBacklog ? page.Say(MsgPattern("uploads have a backlog now")) : ""};
 }
 
-RowRemarks RecordingRemarks(const NodeSnapshot& node, const std::string& log,
-                            const LogVerdict& verdict, int64_t late_ms, const HtmlPage& page) {
-  RowRemarks remarks = PresentRecording(node.logs.at(log), verdict, page);
-  if (!remarks.present.empty()) return remarks;
-  const std::vector<MeasuredSlot> slots = MeasuredSlots(node, log, kOneMonth, kBacklogDelay);
-  for (const MeasuredSlot& slot : slots) {
-    if (slot.longest_ms <= late_ms) continue;
-    const int64_t time_us = page.now_us - (slots.back().begin_us - slot.begin_us);
-    remarks.earlier = page.Say(MsgPattern("last backlog of uploads on {}"), {page.Day(time_us)});
-  }
-  return remarks;
-}
-
-void StripOfDelays(const std::vector<MeasuredSlot>& slots, int64_t late_ms, const MsgPattern& name,
-                   const RowRemarks& remarks, HtmlPage* page) {
+// The days on which an outage had one of these causes are trouble. The others since `since_us` are
+// fine; kOutageLasts: none is known to be.
+void StripOfOutages(const std::vector<Outage>& outages, std::initializer_list<OutageCause> causes,
+                    int64_t since_us, const MsgPattern& name, const RowRemarks& remarks,
+                    HtmlPage* page) {
   DayStrip strip(page);
-  int64_t first_us = 0, missing_us = 0, last_missing_us = 0;
-  for (const MeasuredSlot& slot : slots) {
-    // Each bar gets four whole slots.
-    const int64_t time_us = page->now_us - (slots.back().begin_us - slot.begin_us);
-    if (slot.longest_ms >= 0) strip.Note(time_us, slot.longest_ms <= late_ms);
-    if (slot.longest_ms >= 0 && first_us == 0) first_us = slot.first_measured_us;
-    if (slot.missing_us == 0) continue;
-    strip.NoteMissing(time_us);
-    missing_us += slot.missing_us;
-    last_missing_us = slot.last_missing_us;
+  const int64_t now_us = page->now_us, first_us = now_us - kDaysOfStrip * kDayUs;
+  strip.NoteDays(std::max(since_us, first_us), now_us, /*fine=*/true);
+  if (remarks.troubled) strip.Note(now_us, /*fine=*/false);
+  std::string latest;
+  for (const Outage& outage : outages) {
+    for (const Outage& part : outage.parts) {
+      if (!std::ranges::contains(causes, part.cause)) continue;
+      const int64_t start_us = std::max(part.start_us, outage.start_us);
+      strip.NoteDays(std::max(start_us, first_us), std::min(part.end_us, now_us), /*fine=*/false);
+      if (!latest.empty()) continue;
+      const std::string end =
+          part.lasts() ? page->Say(MsgPattern("now")) : page->Timestamp(part.end_us);
+      latest =
+          page->Say(MsgPattern("last trouble from {} to {}"), {page->Timestamp(start_us), end});
+    }
   }
-  // A log without a source or without a second site never has this delay.
-  if (first_us == 0 && remarks.present.empty())
-    return DayStrip(page).Write(name, page->Say(MsgPattern("nothing is known")));
-  std::vector<std::string> findings;
-  if (!remarks.present.empty()) findings.push_back(remarks.present);
-  if (strip.troubled_us() != 0) {
-    findings.push_back(
-        page->Say(MsgPattern("last trouble on {}"), {page->Day(strip.troubled_us())}));
+  if (latest.empty() && remarks.present.empty()) {
+    latest = since_us == kOutageLasts ? page->Say(MsgPattern("nothing is known"))
+             : since_us < first_us
+                 ? page->Say(MsgPattern("no trouble"))
+                 : page->Say(MsgPattern("no trouble since {}"), {page->Day(since_us)});
   }
-  if (missing_us != 0) {
-    findings.push_back(page->Say(MsgPattern("no data for {} in total, last on {}"),
-                                 {page->Duration(missing_us / 1'000), page->Day(last_missing_us)}));
-  }
-  if (findings.empty()) {
-    findings.push_back(slots.front().longest_ms >= 0
-                           ? page->Say(MsgPattern("no trouble"))
-                           : page->Say(MsgPattern("no trouble since {}"), {page->Day(first_us)}));
-  }
-  if (!remarks.earlier.empty()) findings.push_back(remarks.earlier);
-  if (remarks.troubled) strip.Note(page->now_us, /*fine=*/false);
+  std::vector<std::string> findings = {remarks.present, latest, remarks.earlier};
+  std::erase(findings, "");
   strip.Write(name, Join(findings, "; "));
 }
 
@@ -248,18 +181,26 @@ void StripOfChecks(const LogAccess& access, const char* prefix, const MsgPattern
 }  // namespace
 
 void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVerdict& verdict,
-                  const LogAccess* access, HtmlPage* page) {
+                  const Result<OutageAccount>& account, const LogAccess* access, HtmlPage* page) {
+  using enum OutageCause;
   if (node.delays == nullptr) return;
   page->Section(MsgPattern("Last 30 days"),
-                page->Say(MsgPattern("One bar is one day. A high bar means trouble.")) + " " +
-                    page->Say(MsgPattern("An outline means missing data.")));
-  // A silent source raises its warning after a third of the limit, too.
-  const int64_t late_ms = node.source_silence_ms > 0 ? node.source_silence_ms / 3 : kSourceLateMs;
-  StripOfDelays(MeasuredSlots(node, log, kOneMonth, kLinkDelay), kLinkLateMs,
-                MsgPattern("Network between the sites"), LinkRemarks(node, log, *page), page);
-  StripOfDelays(MeasuredSlots(node, log, kOneMonth, kSourceDelay), late_ms,
-                MsgPattern("Recording of SPSE"),
-                RecordingRemarks(node, log, verdict, late_ms, *page), page);
+                page->Say(MsgPattern("One bar is one day. A high bar means trouble.")));
+  if (!account.ok()) page->Paragraph(page->Say(FailurePattern(account.status())));
+  const auto [outages, since_us, alone_us, backlog_us] = account.ok() ? *account : OutageAccount();
+  const LogFacts& facts = node.logs.at(log);
+  const bool alone = facts.control.config.members.size() == 1;
+  StripOfOutages(outages, {kMirrorBehind, kMirrorSilent, kPrimarySilent, kFailover},
+                 alone ? kOutageLasts : std::max(since_us, alone_us),
+                 MsgPattern("Network between the sites"), LinkRemarks(node, log, *page), page);
+  RowRemarks remarks = PresentRecording(facts, verdict, *page);
+  if (remarks.present.empty() && backlog_us > page->now_us - kDaysOfStrip * kDayUs)
+    remarks.earlier =
+        page->Say(MsgPattern("last backlog of uploads on {}"), {page->Day(backlog_us)});
+  const bool captures = !facts.proof.captures.empty();
+  StripOfOutages(captures ? outages : std::vector<Outage>(), {kNotRecorded, kFailover},
+                 captures ? since_us : kOutageLasts, MsgPattern("Recording of SPSE"), remarks,
+                 page);
   if (access != nullptr && access->reader.SeesAll()) {
     StripOfChecks(*access, kAuditPrefix, MsgPattern("Audit of the content"), page);
     StripOfChecks(*access, kDrillPrefix, MsgPattern("Restore drill"), page);
@@ -271,26 +212,30 @@ void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVer
 // picture says what matters in it.
 void DaySection(const NodeSnapshot& node, const std::string& log, HtmlPage* page) {
   if (node.delays == nullptr) return;
-  const std::vector<MeasuredSlot> slots = MeasuredSlots(node, log, kOneDay, kLinkDelay);
+  const std::vector<int64_t> slots = node.delays->Of(log, node.wall_us);
+  constexpr int64_t kSlotUs = kDelaySlotS * 1'000'000;
+  const int64_t created_us = node.logs.at(log).drills.log_begun_us;
+  int64_t begin_us = (node.wall_us / kSlotUs - kDelaySlots + 1) * kSlotUs, missing_us = 0;
   std::string bars, gaps;
-  int64_t missing_us = 0;
-  for (size_t i = 0; i < slots.size(); ++i) {
+  for (size_t i = 0; i < slots.size(); ++i, begin_us += kSlotUs) {
     const auto bar = [i](int64_t top) {
       return "M" + std::to_string(i) + " 100V" + std::to_string(top) + "h1V100";
     };
-    if (slots[i].longest_ms >= 0) bars += bar(HeightOf(slots[i].longest_ms));
-    if (slots[i].missing_us != 0) gaps += bar(0);
-    missing_us += slots[i].missing_us;
+    if (slots[i] >= 0) bars += bar(HeightOf(slots[i]));
+    // A measurement also shows that the log existed. The last slot is not over yet.
+    const bool existed = !bars.empty() || (created_us != 0 && created_us <= begin_us);
+    if (slots[i] >= 0 || !existed || i + 1 == slots.size()) continue;
+    gaps += bar(0);
+    missing_us += kSlotUs;
   }
   const auto ago = [page](int64_t count) {
     if (count == 0) return page->Say(MsgPattern("now"));
-    return page->Say(MsgPattern("{} ago"), {page->Duration(count * kOneDay.slot_s * 1'000)});
+    return page->Say(MsgPattern("{} ago"), {page->Duration(count * kDelaySlotS * 1'000)});
   };
-  const auto longest = std::ranges::max_element(slots, {}, &MeasuredSlot::longest_ms);
+  const auto longest = std::ranges::max_element(slots);
   std::string summary = page->Say(MsgPattern("Nothing is known yet."));
-  if (longest->longest_ms >= 0) {
-    const std::string delay = page->Duration(longest->longest_ms),
-                      when = ago(slots.end() - longest - 1);
+  if (*longest >= 0) {
+    const std::string delay = page->Duration(*longest), when = ago(slots.end() - longest - 1);
     summary =
         missing_us == 0
             ? page->Say(MsgPattern("At most {}, {}."), {delay, when})
@@ -308,17 +253,8 @@ void DaySection(const NodeSnapshot& node, const std::string& log, HtmlPage* page
                {y, y, y, ms == 0 ? "" : page->Duration(ms)});
   }
   page->Html("</svg><small class=ends><span>{}</span><span>{}</span></small></figure>\n",
-             {ago(kOneDay.slots), ago(0)});
+             {ago(kDelaySlots), ago(0)});
   page->EndSection();
-}
-
-bool LinkHasTroubleOrGapAfter(const NodeSnapshot& node, const std::string& log, int64_t time_us) {
-  if (node.delays == nullptr) return false;
-  const auto is_later = [time_us](const MeasuredSlot& slot) {
-    return slot.last_missing_us > time_us ||
-           (slot.longest_ms > kLinkLateMs && slot.begin_us > time_us);
-  };
-  return std::ranges::any_of(MeasuredSlots(node, log, kOneMonth, kLinkDelay), is_later);
 }
 
 }  // namespace kembar

@@ -77,7 +77,7 @@ class PackagePage : HtmlPage {
                      DatedTimestamp(tender_.last_time_us)}));
       Paragraph(ReplacedSentence(*this, former_));
     }
-    Paragraph(takeover_.AboutPackage(*this, tender_));
+    Paragraph(takeover_.AboutPackage(*this, tender_, history_));
     // The package may be whole as far as it was recorded, while SPSE has gone on.
     if (access_.stale_us) {
       const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));

@@ -5,7 +5,7 @@
 // Names of documents can reveal who has made a bid. So a node shows packages only to those who have
 // logged in (committee.h), and where its address for plain HTTP is a loopback address.
 //
-// Pure, except for packages and delays, which are read when a page shows them.
+// Pure, except for packages, delays and outages, which are read when a page shows them.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@
 #include "node/view/status_cache.h"
 #include "node/view/timed_calls.h"
 #include "node/watch/delays.h"
+#include "node/watch/outage_history.h"
 #include "node/watch/watch.h"
 #include "replicator/health/alarms/alarms.h"
 #include "replicator/health/conditions/runbook.h"
@@ -36,8 +37,8 @@ struct NodeSnapshot : NodeState {
   std::map<std::string, bool> peers;  // the configured peers; true: the peer is linked
   Engine::Stats stats;
   ProcessUse process;
-  const DelayHistory* delays = nullptr;   // null: the page shows no delays
-  RecordingHistory* recording = nullptr;  // may be null
+  const DelayHistory* delays = nullptr;  // null: the page shows no history
+  OutageHistory* outages = nullptr;      // only the status page can do without it
 };
 
 // Where the pages read packages, and who reads them.

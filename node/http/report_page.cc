@@ -98,6 +98,8 @@ class StatementWriter : PageWording {
     for (const ShownDocument& document : documents) {
       if (IsLack(document.flaw)) about.paragraphs.push_back(FlawSentence(document));
     }
+    const bool gap = MayHaveGap(verdict_.safe_until_us, takeover) ||
+                     std::ranges::any_of(documents, IsLack, &ShownDocument::flaw);
     about.paragraphs.insert(
         about.paragraphs.end(),
         {SiteName(TextIn(
@@ -105,8 +107,9 @@ class StatementWriter : PageWording {
                                  tender.awaits_initial_sync, tender.unassigned_documents.size()))),
          Say(MsgPattern("Rows of the database that are stored: {}. The last change came at {}."),
              {Number(tender.items), DatedTimestamp(tender.last_time_us)}),
-         ReplacedSentence(*this, former), takeover.AboutPackage(*this, tender),
-         SafeSentence(verdict_.safe_until_us, verdict_.mirrors), access_.SilentSitesText(*this)});
+         ReplacedSentence(*this, former), takeover.AboutPackage(*this, tender, history),
+         SafeSentence(verdict_.safe_until_us, verdict_.mirrors, gap),
+         access_.SilentSitesText(*this)});
     out_.parts = {std::move(about), DocumentsPart(documents)};
     FormerPart(former);
     return {};
@@ -169,29 +172,33 @@ class StatementWriter : PageWording {
     return part;
   }
 
+  // Whether something that SPSE accepted before this time may be lacking, in any package.
+  bool MayHaveGap(int64_t until_us, const TakeoverNews& takeover) const {
+    const auto is_earlier = [until_us](const auto& one) { return one.second.time_us < until_us; };
+    return !log_.packages || log_.packages->incomplete + log_.packages->unproven > 0 ||
+           takeover.unsure || (takeover.found && takeover.found->time_us < until_us) ||
+           std::ranges::any_of(takeover.history.takeovers, is_earlier);
+  }
+
   // `later`: it also says that later work may be missing.
-  std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites,
+  std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites, bool gap,
                            bool later = true) const {
     if (until_us == 0 || sites.empty()) {
       return Say(MsgPattern(
           "No recovery point is known: SPSE's data is not known to be safe at a second site."));
     }
-    return Say(MsgPattern("Everything that SPSE accepted before {} is stored in {}."),
+    return Say(gap ? MsgPattern("What Kembar has recorded of SPSE up to {} is stored in {}.")
+                   : MsgPattern("Everything that SPSE accepted before {} is stored in {}."),
                {DatedTimestamp(until_us), TextIn(language, InSites(sites))}) +
-           (later ? " " + Say(MsgPattern("What it accepted later may be missing there.")) : "");
+           (later ? " " + Say(MsgPattern("What SPSE accepted later may be missing there.")) : "");
   }
 
   // ---- About an outage -------------------------------------------------------------------------
 
-  Result<std::optional<Outage>> LatestOutage(int64_t since_us = 0) const {
-    return FindLatestOutage(*access_.context.store, *access_.node, access_.log(), since_us,
-                            access_.node->recording);
-  }
-
-  Result<std::optional<Outage>> FindOutage() const {
-    const Store& store = *access_.context.store;
+  // `recorded` has the latest first.
+  Result<std::optional<Outage>> FindOutage(const std::vector<Outage>& recorded) const {
     if (options_.from_us == 0) {
-      ASSIGN_OR_RETURN(auto latest, LatestOutage());
+      auto latest = recorded.empty() ? std::nullopt : std::optional(recorded.front());
       if (options_.to_us == 0) return latest;
       if (latest && latest->start_us < options_.to_us && options_.to_us <= now_us) {
         latest->end_us = options_.to_us;
@@ -204,30 +211,37 @@ class StatementWriter : PageWording {
       return Status(Code::kInvalid,
                     Msg("an outage must begin before it ends, and neither may be in the future"));
     }
-    ASSIGN_OR_RETURN(Outage outage, StatedOutage(store, access_.log(), log_.commit_index,
-                                                 options_.from_us, end_us));
+    ASSIGN_OR_RETURN(Outage outage, StatedOutage(*access_.context.store, access_.log(),
+                                                 log_.commit_index, options_.from_us, end_us));
     // Records that only this site holds prove nothing about the other one.
     outage.safe_until_us = std::min(outage.safe_until_us, verdict_.safe_until_us);
-    // No recovery point is known at present. That of an earlier failover still holds.
-    if (verdict_.safe_until_us == 0) {
-      ASSIGN_OR_RETURN(const auto latest, LatestOutage());
-      if (latest && latest->cause == OutageCause::kFailover && latest->as_of <= outage.as_of) {
-        outage.safe_until_us = latest->safe_until_us;
-        outage.successor = latest->successor;
+    for (const Outage& one : recorded) {
+      // No recovery point is known at present. That of an earlier failover still holds.
+      if (verdict_.safe_until_us == 0 && outage.successor.empty() &&
+          one.cause == OutageCause::kFailover && one.as_of <= outage.as_of) {
+        outage.safe_until_us = one.safe_until_us;
+        outage.successor = one.successor;
       }
+      if (one.start_us > end_us || one.end_us < outage.start_us) continue;
+      if (one.safe_until_us != 0)
+        outage.safe_until_us = std::min(outage.safe_until_us, one.safe_until_us);
+      outage.parts.append_range(one.parts);
     }
     return std::optional(std::move(outage));
   }
 
   Status OfOutage() {
     out_.title = Say(MsgPattern("Outage report"));
-    ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage());
+    ASSIGN_OR_RETURN(const OutageAccount recorded,
+                     access_.node->outages->Of(*access_.node, access_.log(), /*since_us=*/0));
+    ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage(recorded.outages));
     const Outage outage = found.value_or(Outage{.start_us = now_us,
                                                 .end_us = now_us,
                                                 .as_of = log_.commit_index,
                                                 .safe_until_us = verdict_.safe_until_us});
-    constexpr const char* kCauses[] = {"not-recorded", "mirror-silent", "primary-silent",
-                                       "failover",     "incident",      "stated"};
+    constexpr const char* kCauses[] = {"not-recorded",   "mirror-behind", "mirror-silent",
+                                       "primary-silent", "failover",      "incident",
+                                       "stated"};
     facts_.update({{"cause", found ? kCauses[static_cast<size_t>(outage.cause)] : "none"},
                    {"start", StatedTime(found ? outage.start_us : 0)},
                    {"end", StatedTime(found ? outage.end_us : 0)},
@@ -252,19 +266,22 @@ class StatementWriter : PageWording {
     if (taken_over) {   // the part about that takeover has the list
       account = takeover.account;
       later = takeover.Headline(*this) + " " + takeover.SendAgain(*this);
-    } else if (outage.cause == OutageCause::kPrimarySilent ||
-               (outage.cause == OutageCause::kFailover && outage.end_us == kOutageLasts)) {
+    } else if ((outage.cause == OutageCause::kPrimarySilent && outage.left_at != 0) ||
+               (outage.cause == OutageCause::kFailover && outage.lasts())) {
       account = AccountOfOutage(access_, outage).account;
       later = TextIn(language, DescribeRecovery(*account, {}, {}).later);
     }
-    const std::vector<std::string> sites =
+    std::vector<std::string> sites =
         outage.successor.empty() ? verdict_.mirrors : std::vector{outage.successor};
+    // A primary that was restarted meanwhile knows the recovery point only from the outage.
+    if (sites.empty() && outage.cause == OutageCause::kMirrorSilent) sites = {outage.site};
     what.paragraphs = {
-        found ? CauseSentence(outage) : Say(MsgPattern("Kembar has recorded no outage.")),
+        found ? OutageSentences(outage) : Say(MsgPattern("Kembar has recorded no outage.")),
         outage.cause == OutageCause::kIncident
             ? Say(MsgPattern("SPSE can be restored as it was at {}."),
                   {DatedTimestamp(outage.safe_until_us)})
-            : SafeSentence(outage.safe_until_us, sites, /*later=*/later.empty()),
+            : SafeSentence(outage.safe_until_us, sites, MayHaveGap(outage.safe_until_us, takeover),
+                           /*later=*/later.empty()),
         later};
     facts_["recovery"] = account ? RecoveryJson(*account) : StatedFacts();
     what.paragraphs.push_back(EndSentence(outage, by_person));
@@ -274,13 +291,11 @@ class StatementWriter : PageWording {
       AddLackingParts(access_, *this, *account, RecoveryStage::kOutage, &out_.parts);
     }
     facts_["shortfall"] = nullptr;
-    std::optional<Outage> recorded = found;
-    if (outage.cause == OutageCause::kStated) {
-      ASSIGN_OR_RETURN(recorded, LatestOutage(outage.start_us));
-    }
-    if (recorded && recorded->left_at != 0 && recorded->start_us <= outage.end_us) {
-      RETURN_IF_ERROR(ShortfallPart(*recorded, account.value_or(RecoveryAccount())));
-    }
+    const auto lost = std::ranges::find_if(recorded.outages, [&outage](const Outage& one) {
+      return one.left_at != 0 && one.start_us <= outage.end_us && outage.start_us <= one.end_us;
+    });
+    if (lost != recorded.outages.end())
+      RETURN_IF_ERROR(ShortfallPart(*lost, account.value_or(RecoveryAccount())));
     RETURN_IF_ERROR(takeover.AddParts(access_, *this, options_, &out_, &facts_));
     RETURN_IF_ERROR(TendersParts(outage));
     return PresentPart();
@@ -370,28 +385,6 @@ class StatementWriter : PageWording {
     return outage.cause == OutageCause::kIncident
                ? Say(MsgPattern("The end is when a person closed the incident."))
                : "";
-  }
-
-  std::string CauseSentence(const Outage& outage) const {
-    const std::string site = SiteName(outage.site);
-    switch (outage.cause) {
-      case OutageCause::kNotRecorded:
-        return Say(MsgPattern(
-            "In this time Kembar could not confirm that it was recording all of SPSE's data. "
-            "It cannot tell whether SPSE itself was working."));
-      case OutageCause::kMirrorSilent:
-        return Say(MsgPattern("The mirror site {} is not responding."), {site});
-      case OutageCause::kPrimarySilent:
-        return Say(MsgPattern("The primary site {} is not responding."), {site});
-      case OutageCause::kFailover:
-        return Say(
-            MsgPattern("The primary site {} was lost, and {} took over. The start is the time of "
-                       "the last record from {}."),
-            {site, SiteName(outage.successor), site});
-      case OutageCause::kIncident: return Say(MsgPattern("SPSE lost much data at once."));
-      case OutageCause::kStated: break;
-    }
-    return Say(MsgPattern("The person who made this statement has given the start and the end."));
   }
 
   // The packages are read as they were before the outage, because schedules are moved after it.

@@ -86,6 +86,7 @@ class StatusPage : HtmlPage {
       return End(NodeLine(node_, *this), reader_.account);
     }
     DescribeDisaster();
+    if (node_.outages) outages_ = node_.outages->Of(node_, log_, now_us - kUndisturbedUs);
     WholeVerdict();
     if (ForStaff()) StepsSection();
     if (outage_) OutageSection(*access_, *outage_, this);
@@ -129,7 +130,7 @@ class StatusPage : HtmlPage {
   void MonthAndChecks() {
     const LogAccess* const access = access_.ok() ? &*access_ : nullptr;
     Html("<div class=two>");
-    MonthSection(node_, log_, verdict_, access, this);
+    MonthSection(node_, log_, verdict_, outages_, access, this);
     ChecksSection(node_, log_, access, /*with_disk=*/reader_.SeesAll(), this);
     Html("</div>\n");
   }
@@ -200,6 +201,11 @@ class StatusPage : HtmlPage {
                                "the alarms of other sites."),
                     {SiteName(node_.node)}));
       return EndSection();
+    }
+    // The alarm about a silent primary says so itself.
+    for (const SiteContact& site : SiteContacts(node_, facts_)) {
+      if (site.responds || site.primary || !site.member) continue;
+      Paragraph(Say(MsgPattern("The mirror site {} is not responding."), {SiteName(site.name)}));
     }
     if (LeadsWithPackages()) IncompletePackages();
     if (outage_) {
@@ -340,18 +346,13 @@ class StatusPage : HtmlPage {
   void LinkToStatement() { Link("report", {{"log", log_}}, Say(MsgPattern("Outage report"))); }
 
   std::string Undisturbed() const {
-    if (!access_.ok() || verdict_.captures_nothing) return {};
-    const int64_t first_us = now_us - kUndisturbedUs;
-    const auto outage =
-        FindLatestOutage(*access_->context.store, node_, log_, first_us, node_.recording);
-    if (!outage.ok()) return Say(FailurePattern(outage.status())) + " ";
-    const int64_t since_us = outage->has_value() ? (*outage)->end_us : facts_.drills.log_begun_us;
-    if (since_us == kOutageLasts || since_us == 0) return {};
-    // The log does not show that a mirror was off.
-    if (LinkHasTroubleOrGapAfter(node_, log_, since_us)) return {};
-    if (since_us < first_us) {
+    if (verdict_.captures_nothing) return {};
+    if (!outages_.ok()) return Say(FailurePattern(outages_.status())) + " ";
+    const int64_t ended_us = outages_->outages.empty() ? 0 : outages_->outages.front().end_us;
+    const int64_t since_us = std::max({outages_->watched_since_us, outages_->alone_us, ended_us});
+    if (since_us == kOutageLasts) return {};
+    if (since_us < now_us - kUndisturbedUs)
       return Say(MsgPattern("Undisturbed for more than 30 days. "));
-    }
     return Say(MsgPattern("Undisturbed since {}. "), {Timestamp(since_us)});
   }
 
@@ -542,6 +543,7 @@ class StatusPage : HtmlPage {
   const Result<LogAccess> access_;
   Result<LogAccess::Seen> seen_;
   const TakeoverNews takeover_;
+  Result<OutageAccount> outages_ = OutageAccount();
   RecoveryText taken_over_;             // if takeover_ is found
   std::optional<RecoveryText> outage_;  // while this mirror has no primary
   std::deque<TenderInfo>
@@ -583,7 +585,7 @@ HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query
   // The disk is slow. This page has no catalog and no history, so it reads nothing.
   NodeSnapshot in_memory = snapshot;
   in_memory.delays = nullptr;
-  in_memory.recording = nullptr;
+  in_memory.outages = nullptr;
   return RenderLogOrHub(in_memory, query, {.account = packages.account, .late = true});
 }
 

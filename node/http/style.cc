@@ -75,7 +75,6 @@ border-bottom:1px solid var(--rule)}
 .strip:last-child{border:0}
 .strip svg{flex:none;width:50%;height:1.5rem;margin:0;fill:var(--rule);overflow:visible}
 .strip path[class]{fill:var(--c)}.strip small.warn{color:var(--c);font-weight:600}
-.strip path.gap{fill:none;stroke:var(--warn);vector-effect:non-scaling-stroke}
 .plot .gap{fill:var(--warn);opacity:.2}
 
 table{width:100%;border-collapse:collapse;margin:.5rem 0}

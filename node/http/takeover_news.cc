@@ -198,16 +198,21 @@ std::string TakeoverNews::SendAgain(const PageWording& wording) const {
   return text;
 }
 
-std::string TakeoverNews::AboutPackage(const PageWording& wording,
-                                       const PackageInfo& package) const {
+std::string TakeoverNews::AboutPackage(const PageWording& wording, const PackageInfo& package,
+                                       const PackageHistory& changes) const {
+  // A package that begins with a rewrite is older: a new mapping has only given it this name.
+  const bool is_newer = found && !changes.records.empty() &&
+                        changes.records.begin()->second.time_us > found->time_us &&
+                        !changes.records.begin()->second.rewrite;
   std::vector<std::string> sentences;
-  if (found) sentences = {Headline(wording), SendAgain(wording)};
+  if (found && !is_newer) sentences = {Headline(wording), SendAgain(wording)};
   const RecoveryText text = DescribeRecovery(account, {}, {});
   for (const LackingTender& one : text.list) {
     sentences.push_back(
         TextIn(wording.language, Msg("At the takeover, this package lacked {}.", {one.files})));
   }
-  for (const Msg& sentence : ProofSentences(account, /*one_package=*/true))
+  for (const Msg& sentence :
+       ProofSentences(is_newer ? RecoveryAccount() : account, /*one_package=*/true))
     sentences.push_back(TextIn(wording.language, sentence));
   if (MayLack(package))
     sentences.push_back(

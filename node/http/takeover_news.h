@@ -13,6 +13,7 @@
 #include "node/http/log_pages.h"
 #include "node/http/recovery_view.h"
 #include "node/view/outage.h"
+#include "replicator/content/history.h"
 
 namespace kembar {
 
@@ -25,8 +26,9 @@ struct TakeoverNews {
   // These two need `found`.
   std::string Headline(const PageWording& wording) const;
   std::string SendAgain(const PageWording& wording) const;
-  // Empty: there is no news.
-  std::string AboutPackage(const PageWording& wording, const PackageInfo& package) const;
+  // Empty: there is no news, as for a package that was created after the takeover.
+  std::string AboutPackage(const PageWording& wording, const PackageInfo& package,
+                           const PackageHistory& changes) const;
 
   // The parts of the outage report about all recorded takeovers between these times, and about the
   // data that came too late. They never end. `facts` gets "takeovers" and "late".

@@ -2,10 +2,12 @@
 #include "node/http/wording.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/join.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/identity.h"
 #include "replicator/schema/items.h"
@@ -142,6 +144,53 @@ std::string PageWording::Headline(const LogVerdict& verdict, bool see_all) const
 std::string PageWording::StaffSentence(Alarm alarm, bool* cut) const {
   *cut = language != Language::kEnglish && LeaveOutProgramMessages(&alarm);
   return WithoutLeftOut(AlarmText(alarm, language));
+}
+
+std::string PageWording::OutageSentences(const Outage& outage) const {
+  const bool by_parts = outage.cause < OutageCause::kFailover;
+  std::vector<std::string> sentences = {by_parts ? "" : CauseSentence(outage)};
+  for (const Outage& part : outage.parts | std::views::reverse) {
+    const auto explains = [&](const Outage& site) {
+      return site.IsOfSilentSite() && site.start_us - kOutageMinUs <= part.start_us &&
+             std::min(part.end_us, now_us) - kOutageMinUs <= site.end_us;
+    };
+    const std::string sentence = CauseSentence(part);
+    if ((part.IsOfSilentSite() || (by_parts && std::ranges::none_of(outage.parts, explains))) &&
+        !std::ranges::contains(sentences, sentence))
+      sentences.push_back(sentence);
+  }
+  std::erase(sentences, "");
+  return Join(sentences, " ");
+}
+
+std::string PageWording::CauseSentence(const Outage& outage) const {
+  const std::string site = SiteName(outage.site);
+  if (outage.IsOfSilentSite() && !outage.lasts()) {
+    return Say(outage.cause == OutageCause::kMirrorSilent
+                   ? MsgPattern("The mirror site {} did not respond from {} to {}.")
+                   : MsgPattern("The primary site {} did not respond from {} to {}."),
+               {site, DatedTimestamp(outage.start_us), DatedTimestamp(outage.end_us)});
+  }
+  switch (outage.cause) {
+    case OutageCause::kMirrorBehind:
+      return Say(MsgPattern("In this time the mirror site was more than a minute behind."));
+    case OutageCause::kNotRecorded:
+      return Say(MsgPattern(
+          "In this time Kembar could not confirm that it was recording all of SPSE's data. "
+          "It cannot tell whether SPSE itself was working."));
+    case OutageCause::kMirrorSilent:
+      return Say(MsgPattern("The mirror site {} is not responding."), {site});
+    case OutageCause::kPrimarySilent:
+      return Say(MsgPattern("The primary site {} is not responding."), {site});
+    case OutageCause::kFailover:
+      return Say(
+          MsgPattern("The primary site {} was lost, and {} took over. The start is the time of "
+                     "the last record from {}."),
+          {site, SiteName(outage.successor), site});
+    case OutageCause::kIncident: return Say(MsgPattern("SPSE lost much data at once."));
+    case OutageCause::kStated: break;
+  }
+  return Say(MsgPattern("The person who made this statement has given the start and the end."));
 }
 
 std::string PageWording::StageText(const TenderInfo& tender, int64_t time_us) const {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "node/view/outage.h"
 #include "node/view/tenders.h"
 #include "replicator/health/alarms/verdict.h"
 #include "replicator/text/package_verdict.h"
@@ -69,6 +70,12 @@ class PageWording {
   // An alarm with its inner names. In Indonesian, English messages of programs are left out, and
   // `cut` says so.
   std::string StaffSentence(Alarm alarm, bool* cut) const;
+
+  // What has happened, the earliest first. Each site that was silent is named. A gap or a delay is
+  // named only if such a site does not explain it.
+  std::string OutageSentences(const Outage& outage) const;
+  // The same for its own cause, without its parts.
+  std::string CauseSentence(const Outage& outage) const;
 
   // The name of the stage at this time; empty: the schedule is not known.
   std::string StageText(const TenderInfo& tender, int64_t time_us) const;

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <functional>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "node/view/recovery_points.h"
 #include "replicator/base/time.h"
-#include "replicator/health/alarms/site_contacts.h"
 #include "replicator/health/alarms/verdict.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
@@ -37,11 +37,6 @@ int64_t RecoveryPointInAccount(const std::string& account) {
   return time.ok() ? *time : 0;
 }
 
-// 0 means unknown, so then the other one counts.
-int64_t EarlierRecoveryPoint(int64_t a, int64_t b) {
-  return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
-}
-
 // A *move* is a person's order that moves a source. That of a takeover also notes its site and its
 // recovery point.
 struct NotedMove : TakeoverNote {
@@ -57,30 +52,30 @@ class OutageFinder {
     gap_us_ = (late_ms > 0 ? std::min(late_ms, kOutageGapMs) : kOutageGapMs) * 1'000;
   }
 
-  Result<std::optional<Outage>> Run(RecordingHistory* recording) {
+  Result<std::vector<Outage>> Run(std::vector<Outage> seen, RecordingHistory* recording) {
     RETURN_IF_ERROR(FindFailovers());
+    // The log tells the outage around a failover, and does so alike at all sites.
+    for (const Outage& failover : found_) {
+      std::erase_if(seen, [time_us = failover.taken_over_us](const Outage& one) {
+        return one.start_us <= time_us && time_us <= one.end_us && !one.lasts();
+      });
+    }
     RETURN_IF_ERROR(FindGaps(recording));
     RETURN_IF_ERROR(FindIncidents());
-    RETURN_IF_ERROR(FindSilentSite());
-    std::erase_if(found_, [this](const Outage& one) { return one.end_us < since_us_; });
-    if (found_.empty()) return std::optional<Outage>();
-    Outage outage = Latest();
-    ASSIGN_OR_RETURN(const int64_t captured_us, CapturedUntil(store_, log_, outage.as_of));
-    ASSIGN_OR_RETURN(const TakeoverHistory takeover_history,
-                     ReadTakeovers(store_, log_, facts_.commit_index));
-    const auto next = takeover_history.takeovers.lower_bound(outage.left_at);
-    if (outage.cause == OutageCause::kFailover && next != takeover_history.takeovers.end() &&
-        next->second.until_us && *next->second.until_us <= outage.taken_over_us) {
-      outage.safe_until_us = *next->second.until_us;  // that of the takeover which has followed
-    } else if (outage.cause == OutageCause::kFailover) {
-      outage.safe_until_us = EarlierRecoveryPoint(outage.safe_until_us, captured_us);
-    } else if (outage.cause != OutageCause::kIncident) {
-      // Records prove nothing that the other site does not hold.
-      const int64_t now_safe_us = VerdictOf(node_, log_, NodeAlarms(node_)).safe_until_us;
-      outage.safe_until_us =
-          outage.end_us == kOutageLasts ? now_safe_us : std::min(captured_us, now_safe_us);
+    for (Outage& one : seen) {
+      one.as_of = std::min(one.as_of, facts_.commit_index);  // records may have gone to quarantine
+      if (one.cause == OutageCause::kPrimarySilent && one.lasts())
+        one.left_at = facts_.commit_index;
+      found_.push_back(std::move(one));
     }
-    return std::optional(std::move(outage));
+    std::ranges::stable_sort(found_, std::greater<>(), &Outage::end_us);
+    std::vector<Outage> outages;
+    for (std::span<const Outage> rest = found_; !rest.empty() && rest[0].end_us >= since_us_;) {
+      Outage& outage = outages.emplace_back(JoinWithOverlapping(rest));
+      ASSIGN_OR_RETURN(outage.safe_until_us, RecoveryPointOf(outage));
+      rest = rest.subspan(outage.parts.size());
+    }
+    return outages;
   }
 
   Result<std::optional<PastTakeover>> Takeover() {
@@ -150,26 +145,47 @@ class OutageFinder {
     return found;
   }
 
-  // The one that ends last, with all that overlap it. A capture is noticed only by its reports, so
-  // a gap that begins a little earlier does not move the start.
-  Outage Latest() {
-    std::ranges::stable_sort(found_, std::greater<>(), &Outage::end_us);
-    Outage lead = found_.front(), first = lead;
-    uint64_t left_at = 0;
-    for (const Outage& one : found_) {
-      if (one.end_us < first.start_us) break;
-      const bool earlier = one.cause == lead.cause && one.start_us < lead.start_us;
-      if (one.cause > lead.cause || earlier) lead = one;
-      if (one.start_us < first.start_us) first = one;
-      left_at = std::max(left_at, one.left_at);
+  // Joins the first of these, which ends last, with all that overlap it. A capture is noticed only
+  // by its reports, so a gap that begins a little earlier does not move the start.
+  Outage JoinWithOverlapping(std::span<const Outage> sorted) const {
+    const Outage *lead = &sorted[0], *first = lead, *start = lead;
+    std::vector<Outage> parts;
+    for (const Outage& one : sorted) {
+      if (!parts.empty() && one.end_us < start->start_us) break;
+      // Among equals, the one that a node has seen leads, because it has a recovery point.
+      const bool earlier = one.start_us < lead->start_us + (one.safe_until_us != 0 ? 1 : 0);
+      if (one.cause > lead->cause || (one.cause == lead->cause && earlier)) lead = &one;
+      if (one.start_us < first->start_us) first = &one;
+      const int64_t little_us = lead->cause < OutageCause::kFailover ? kOutageMinUs : gap_us_;
+      start = first->start_us < lead->start_us - little_us ? first : lead;
+      parts.push_back(one);
     }
-    if (lead.left_at == 0) lead.left_at = left_at;
-    lead.end_us = found_.front().end_us;
-    if (first.start_us < lead.start_us - gap_us_) {
-      lead.start_us = first.start_us;
-      lead.as_of = first.as_of;
+    Outage outage = *lead;
+    outage.start_us = start->start_us;
+    outage.end_us = sorted[0].end_us;
+    outage.as_of = start->as_of;
+    if (outage.left_at == 0) outage.left_at = std::ranges::max(parts, {}, &Outage::left_at).left_at;
+    outage.parts = std::move(parts);
+    return outage;
+  }
+
+  Result<int64_t> RecoveryPointOf(const Outage& outage) const {
+    if (outage.cause == OutageCause::kIncident ||
+        (outage.cause != OutageCause::kFailover && outage.safe_until_us != 0))
+      return outage.safe_until_us;
+    ASSIGN_OR_RETURN(const int64_t captured_us, CapturedUntil(store_, log_, outage.as_of));
+    if (outage.cause != OutageCause::kFailover) {
+      // Records prove nothing that the other site does not hold.
+      const int64_t now_safe_us = VerdictOf(node_, log_, {}).safe_until_us;
+      return outage.lasts() ? now_safe_us : std::min(captured_us, now_safe_us);
     }
-    return lead;
+    ASSIGN_OR_RETURN(const TakeoverHistory history,
+                     ReadTakeovers(store_, log_, facts_.commit_index));
+    const auto next = history.takeovers.lower_bound(outage.left_at);
+    if (next != history.takeovers.end() && next->second.until_us &&
+        *next->second.until_us <= outage.taken_over_us)
+      return *next->second.until_us;  // that of the takeover which has followed
+    return EarlierRecoveryPoint(outage.safe_until_us, captured_us);
   }
 
   // A switchover is planned, and keeps the old primary as a member. It is no outage.
@@ -240,23 +256,6 @@ class OutageFinder {
     return {};
   }
 
-  Status FindSilentSite() {
-    Outage outage{.as_of = facts_.commit_index};
-    int64_t silent_ms = -1;  // negative: not known
-    for (const SiteContact& site : SiteContacts(node_, facts_)) {
-      if (!site.member || site.responds) continue;
-      outage.cause = site.primary ? OutageCause::kPrimarySilent : OutageCause::kMirrorSilent;
-      outage.site = site.name;
-      if (site.primary) outage.left_at = facts_.commit_index;
-      silent_ms = site.contact_ms_ago;
-    }
-    if (outage.site.empty() || facts_.commit_index == 0) return {};
-    ASSIGN_OR_RETURN(const Record last, ReadRecord(store_, log_, facts_.commit_index));
-    outage.start_us = silent_ms < 0 ? RecordTime(last) : node_.wall_us - silent_ms * 1'000;
-    found_.push_back(std::move(outage));
-    return {};
-  }
-
   const Store& store_;
   const NodeFacts& node_;
   const std::string& log_;
@@ -268,11 +267,11 @@ class OutageFinder {
 
 }  // namespace
 
-Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
-                                               const std::string& log, int64_t since_us,
-                                               RecordingHistory* recording) {
-  RecordingHistory unread;
-  return OutageFinder(store, node, log, since_us).Run(recording != nullptr ? recording : &unread);
+Result<std::vector<Outage>> FindOutages(const Store& store, const NodeFacts& node,
+                                        const std::string& log, int64_t since_us,
+                                        const std::vector<Outage>& seen,
+                                        RecordingHistory* recording) {
+  return OutageFinder(store, node, log, since_us).Run(seen, recording);
 }
 
 Result<TakeoverHistory> ReadTakeovers(const Store& store, const std::string& log, uint64_t as_of) {

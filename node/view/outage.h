@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// outage.h — reads from a log's history the latest outage, and the results of audits and
+// outage.h — reads from a log's history its outages, and the results of audits and
 // drills (docs/reference/kembarctl.md, "The outage report").
 //
 // Thread-safety: pure functions over a store, which may be read from any thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,15 +18,20 @@
 
 namespace kembar {
 
-// Where outages overlap, they are one, and the later cause of this list names it.
+// Where outages overlap, they are one, and the later cause of this list names it. The numbers of
+// the first four are stored (node/watch/outage_history.h).
 enum class OutageCause : uint8_t {
   kNotRecorded,    // a capture's recovery point was held back (recording.h)
-  kMirrorSilent,   // the primary hears too few mirrors
-  kPrimarySilent,  // this mirror hears no primary
+  kMirrorBehind,   // no mirror has kept up with the records
+  kMirrorSilent,   // the primary hears no mirror, or this mirror did not run
+  kPrimarySilent,  // this mirror hears no primary, or this primary did not run
   kFailover,       // another site took over without the primary
   kIncident,       // the source lost much at once
   kStated,         // a person has given the times
 };
+
+// A shorter interruption, such as a restart, is an outage only while it lasts.
+inline constexpr int64_t kOutageMinUs = 60'000'000;
 
 struct Outage {
   OutageCause cause = OutageCause::kNotRecorded;
@@ -33,18 +39,31 @@ struct Outage {
   int64_t end_us = kOutageLasts;
   uint64_t as_of = 0;          // the last record before it
   int64_t safe_until_us = 0;   // the recovery point at its start; 0: there was none
-  std::string site = {};       // the site that was silent or lost
+  std::string site = {};       // the site that was silent or lost, or the source of a gap
   std::string successor = {};  // the site that took over
   int64_t taken_over_us = 0;   // and when it did
   // The last record that a lost or silent primary has left to this site; 0: none is lost.
   uint64_t left_at = 0;
+  std::vector<Outage> parts = {};  // those that make this one, the one that ends last first
+
+  bool lasts() const { return end_us == kOutageLasts; }
+  bool IsOfSilentSite() const {
+    return cause == OutageCause::kMirrorSilent || cause == OutageCause::kPrimarySilent;
+  }
 };
 
-// Nothing: no outage has ended after `since_us`. `node` has the facts of `log`.
-// Without `recording`, all reports are searched again.
-Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
-                                               const std::string& log, int64_t since_us,
-                                               RecordingHistory* recording = nullptr);
+// 0 means unknown, so then the other one counts.
+constexpr int64_t EarlierRecoveryPoint(int64_t a, int64_t b) {
+  return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
+}
+
+// Joins what this node has `seen` with what the log shows: failovers, incidents, and the latest
+// long gap of each capture. Returns the outages that had not ended before `since_us`, the latest
+// first. `node` has the facts of `log`.
+Result<std::vector<Outage>> FindOutages(const Store& store, const NodeFacts& node,
+                                        const std::string& log, int64_t since_us,
+                                        const std::vector<Outage>& seen,
+                                        RecordingHistory* recording);
 // The outage between two times that a person has given.
 Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,
                             int64_t start_us, int64_t end_us);

@@ -64,19 +64,6 @@ Result<RecordingHistory::Progress> RecordingHistory::ReadProgress(const Store& s
   }
 }
 
-Result<RecordingDelay> RecordingHistory::DelayNow(const Store& store, const std::string& log,
-                                                  const SourceSeen& source) {
-  const MutexLock lock(&mutex_);
-  auto& [newest, backlog_us] = watched_[{log, source.source}];
-  if (newest.index != source.index || newest.time_us != source.time_us) {
-    ASSIGN_OR_RETURN(newest, ReadProgress(store, log, source.source, source.index));
-  }
-  if (newest.backlog_ms >= 0) backlog_us = newest.time_us;
-  if (newest.doubted || backlog_us > newest.time_us) backlog_us = 0;
-  const int64_t behind_us = newest.time_us - std::max(newest.recorded_us, backlog_us);
-  return RecordingDelay{source.silent_ms + behind_us / 1'000, newest.backlog_ms};
-}
-
 // Walks back through the reports of one capture. It skips those between two reports that prove
 // that nothing has happened in between.
 class RecordingHistory::Search {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// recording.h — the gaps in the capture of a source, current and earlier. The page's history and
-// the outage report both ask here.
+// recording.h — the gaps in the capture of a source, current and earlier.
 //
 // A gap starts at the capture's recovery point, whatever holds it back. But while an ordinary
 // backlog moves, and during the initial sync, the source counts as recorded for as long as the
@@ -28,11 +27,6 @@ inline constexpr int64_t kOutageLasts = INT64_MAX;
 enum class RecordingState : uint8_t { kCurrent, kBacklog, kNoRecoveryPoint, kInterrupted };
 RecordingState RecordingStateOf(const PartProof& capture);
 
-struct RecordingDelay {
-  int64_t unrecorded_ms = 0;
-  int64_t backlog_ms = -1;  // the age of the recovery point during a backlog; -1: there is none
-};
-
 struct RecordingGap {
   int64_t start_us = 0;
   int64_t end_us = kOutageLasts;
@@ -49,8 +43,6 @@ struct GapQuery {
 // Remembers what it has read, so that a repeated question costs only the new reports.
 class RecordingHistory {
  public:
-  Result<RecordingDelay> DelayNow(const Store& store, const std::string& log,
-                                  const SourceSeen& source);
   Result<std::optional<RecordingGap>> LatestGap(const Store& store, const std::string& log,
                                                 const LogFacts& facts, const GapQuery& query);
 
@@ -65,10 +57,6 @@ class RecordingHistory {
     // "Doubted": the agent has seen bids with only their rows or only their files (SourceDoubt).
     bool doubted = false;  // SPSE may work elsewhere, so an earlier backlog excuses nothing
   };
-  struct Watched {
-    Progress newest;
-    int64_t backlog_us = 0;  // when a backlog was last reported
-  };
   struct Searched {
     std::string history;  // the rest is valid while this stays the same
     int64_t since_us = 0;
@@ -81,7 +69,6 @@ class RecordingHistory {
                                        const std::string& source, uint64_t as_of);
 
   Mutex mutex_;
-  std::map<LogAndSource, Watched> watched_ GUARDED_BY(mutex_);
   std::map<LogAndSource, Searched> searched_ GUARDED_BY(mutex_);
 };
 

@@ -4,12 +4,9 @@
 #include <algorithm>
 
 #include "node/service/clock.h"
-#include "node/service/log.h"
 
 namespace kembar {
-namespace {
 
-// The mirror that is least behind. -1: none is known.
 int64_t DelayToMirrorMs(const ReplicaStatus& status) {
   if (status.role != Role::kPrimary) return MirrorLagMs(status);
   int64_t best_ms = -1;
@@ -22,8 +19,6 @@ int64_t DelayToMirrorMs(const ReplicaStatus& status) {
   return best_ms;
 }
 
-}  // namespace
-
 int64_t MirrorLagMs(const ReplicaStatus& mirror) {
   // Without contact nobody knows what the primary has appended since, so silence counts as lag.
   const bool heard = mirror.state != LogState::kNoPrimary && !mirror.news_wait;
@@ -34,26 +29,11 @@ int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
   return mirror.durable_index >= primary.last_index ? 0 : mirror.in_sync_ms_ago;
 }
 
-void NoteDelays(Engine* engine, const Store& store, const SourceTracker& sources,
-                RecordingHistory* recording, DelayHistory* history) {
+void NoteDelays(Engine* engine, DelayHistory* history) {
   const auto logs = engine->ReadStatus({});
   if (!logs.ok()) return;
-  std::map<std::string, Delays> now;
-  for (const auto& [log, status] : *logs) {
-    Delays& delays = now[log];
-    delays.other_site_ms = DelayToMirrorMs(status);
-    for (const SourceSeen& source : sources.Of(log)) {
-      if (source.retired) continue;
-      const Result<RecordingDelay> delay = recording->DelayNow(store, log, source);
-      if (!delay.ok()) {  // the history has no data then, and the status has the alarm
-        LogDebug("delay_unknown log={} error=\"{}\"", log, delay.status().ToString());
-        delays.source_ms = -1;
-        break;
-      }
-      delays.source_ms = std::max(delays.source_ms, delay->unrecorded_ms);
-      delays.backlog_ms = std::max(delays.backlog_ms, delay->backlog_ms);
-    }
-  }
+  std::map<std::string, int64_t> now;
+  for (const auto& [log, status] : *logs) now[log] = DelayToMirrorMs(status);
   history->Note(WallUs(), now);
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// delays.h — how far mirrors and sources are behind.
+// delays.h — how far mirrors are behind.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -7,8 +7,6 @@
 #include <cstdint>
 
 #include "node/engine/engine.h"
-#include "node/view/recording.h"
-#include "node/view/sources.h"
 #include "node/watch/watch.h"
 
 namespace kembar {
@@ -18,9 +16,10 @@ namespace kembar {
 // second for a primary's peer.
 int64_t MirrorLagMs(const ReplicaStatus& mirror);
 int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror);
+// The same for the mirror that is least behind, at a primary or at that mirror.
+int64_t DelayToMirrorMs(const ReplicaStatus& status);
 
-// Records the current delays of all logs, for the plots of the status page.
-void NoteDelays(Engine* engine, const Store& store, const SourceTracker& sources,
-                RecordingHistory* recording, DelayHistory* history);
+// Records the current delays of all logs, for the plot of the status page.
+void NoteDelays(Engine* engine, DelayHistory* history);
 
 }  // namespace kembar

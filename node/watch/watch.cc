@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <iomanip>
-#include <sstream>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "node/service/files.h"
@@ -27,27 +27,15 @@ void WriteHistory(const std::string& file, const std::string& text) {
   if (!written.ok()) LogWarning("history_unwritten error=\"{}\"", written.ToString());
 }
 
-// A history that cannot be read starts empty.
+int64_t SlotAt(int64_t wall_us) { return wall_us / 1'000'000 / kDelaySlotS; }
+
+}  // namespace
+
 std::istringstream ReadHistory(const std::string& file) {
   const Result<std::string> text = ReadFileIfAny(file);
   if (!text.ok()) LogWarning("history_unread error=\"{}\"", text.status().ToString());
   return std::istringstream(text.ok() ? *text : "");
 }
-
-int64_t NumberAt(const DelaySpan& span, int64_t wall_us) {
-  return wall_us / 1'000'000 / span.slot_s;
-}
-
-constexpr int64_t kQuartersOfSlotMax = kOneMonth.slot_s / kOneDay.slot_s;
-static_assert(kQuartersOfSlotMax < 32);
-
-// Older releases did not record the quarters. A delay of theirs counts for its whole slot.
-uint32_t AllQuartersIfKnown(int64_t delay_ms, int64_t slot_s) {
-  const int64_t quarters = std::clamp<int64_t>(slot_s / kOneDay.slot_s, 0, kQuartersOfSlotMax);
-  return delay_ms < 0 ? 0 : (uint32_t{1} << quarters) - 1;
-}
-
-}  // namespace
 
 std::map<std::string, std::string> RefusedLogs(const DiskUse& space) {
   std::map<std::string, std::string> refused;
@@ -158,33 +146,13 @@ DiskUse DiskWatch::Space() const {
   return space_;
 }
 
-DelayHistory::DelayHistory(const std::string& dir)
-    : file_(dir + "/delays"),
-      quarters_file_(dir + "/delays-measured"),
-      backlog_file_(dir + "/delays-backlog") {
+DelayHistory::DelayHistory(const std::string& dir) : file_(dir + "/delays") {
   std::istringstream in = ReadHistory(file_);
   std::string log;
-  Slot slot;
-  Delays delays;
+  int64_t slot_s = 0, slot = 0, delay_ms = 0, unused = 0;
   const MutexLock lock(&mutex_);
-  while (in >> std::quoted(log) >> slot.first >> slot.second >> delays.other_site_ms >>
-         delays.source_ms) {
-    logs_[log][slot] = {delays, AllQuartersIfKnown(delays.other_site_ms, slot.first),
-                        AllQuartersIfKnown(delays.source_ms, slot.first)};
-  }
-  in = ReadHistory(quarters_file_);
-  uint32_t other_site = 0, source = 0;
-  while (in >> std::quoted(log) >> slot.first >> slot.second >> other_site >> source) {
-    const auto known = logs_[log].find(slot);
-    if (known == logs_[log].end()) continue;
-    // The first file has set all quarters. This one takes away those that were not measured.
-    known->second.other_site_quarters &= other_site;
-    known->second.source_quarters &= source;
-  }
-  in = ReadHistory(backlog_file_);
-  while (in >> std::quoted(log) >> slot.first >> slot.second >> delays.backlog_ms) {
-    const auto known = logs_[log].find(slot);
-    if (known != logs_[log].end()) known->second.backlog_ms = delays.backlog_ms;
+  while (in >> std::quoted(log) >> slot_s >> slot >> delay_ms >> unused) {
+    if (slot_s == kDelaySlotS) logs_[log][slot] = delay_ms;
   }
 }
 
@@ -193,61 +161,37 @@ DelayHistory::~DelayHistory() {
   Write();
 }
 
-void DelayHistory::Note(int64_t wall_us, const std::map<std::string, Delays>& now) {
+void DelayHistory::Note(int64_t wall_us, const std::map<std::string, int64_t>& now) {
   const MutexLock lock(&mutex_);
   std::erase_if(logs_, [&now](const auto& log) { return !now.contains(log.first); });
   bool begins = false;
-  for (const auto& [log, delays] : now) {
-    std::map<Slot, SlotDelays>& slots = logs_[log];
-    for (const DelaySpan& span : {kOneDay, kOneMonth}) {
-      const int64_t number = NumberAt(span, wall_us);
-      const auto [slot, is_new] = slots.try_emplace({span.slot_s, number});
-      SlotDelays& longest = slot->second;
-      longest.other_site_ms = std::max(longest.other_site_ms, delays.other_site_ms);
-      longest.source_ms = std::max(longest.source_ms, delays.source_ms);
-      longest.backlog_ms = std::max(longest.backlog_ms, delays.backlog_ms);
-      const uint32_t quarter = uint32_t{1} << (wall_us / 1'000'000 % span.slot_s / kOneDay.slot_s);
-      if (delays.other_site_ms >= 0) longest.other_site_quarters |= quarter;
-      if (delays.source_ms >= 0) longest.source_quarters |= quarter;
-      if (!is_new) continue;
-      begins = true;
-      slots.erase(slots.lower_bound({span.slot_s, INT64_MIN}),
-                  slots.upper_bound({span.slot_s, number - span.slots}));
-    }
+  for (const auto& [log, delay_ms] : now) {
+    std::map<int64_t, int64_t>& slots = logs_[log];
+    const auto [slot, is_new] = slots.try_emplace(SlotAt(wall_us), delay_ms);
+    slot->second = std::max(slot->second, delay_ms);
+    begins = begins || is_new;
+    slots.erase(slots.begin(), slots.upper_bound(slot->first - kDelaySlots));
   }
   if (begins) Write();
 }
 
-std::vector<SlotDelays> DelayHistory::Of(const std::string& log, const DelaySpan& span,
-                                         int64_t wall_us) const {
-  std::vector<SlotDelays> delays(static_cast<size_t>(span.slots));
-  const int64_t first = NumberAt(span, wall_us) - span.slots + 1;
+std::vector<int64_t> DelayHistory::Of(const std::string& log, int64_t wall_us) const {
+  std::vector<int64_t> delays(kDelaySlots, -1);
   const MutexLock lock(&mutex_);
-  const auto known = logs_.find(log);
-  if (known == logs_.end()) return delays;
-  for (int64_t i = 0; i < span.slots; ++i) {
-    const auto slot = known->second.find({span.slot_s, first + i});
-    if (slot != known->second.end()) delays[static_cast<size_t>(i)] = slot->second;
+  if (!logs_.contains(log)) return delays;
+  for (const auto& [slot, delay_ms] : logs_.at(log)) {
+    const int64_t i = slot - SlotAt(wall_us) + kDelaySlots - 1;
+    if (i >= 0 && i < kDelaySlots) delays[static_cast<size_t>(i)] = delay_ms;
   }
   return delays;
 }
 
 void DelayHistory::Write() const {
-  std::ostringstream out, quarters, backlogs;
+  std::ostringstream out;
   for (const auto& [log, slots] : logs_) {
-    for (const auto& [slot, delays] : slots) {
-      out << std::quoted(log) << ' ' << slot.first << ' ' << slot.second << ' '
-          << delays.other_site_ms << ' ' << delays.source_ms << '\n';
-      if (slot.first != kOneMonth.slot_s) continue;
-      quarters << std::quoted(log) << ' ' << slot.first << ' ' << slot.second << ' '
-               << delays.other_site_quarters << ' ' << delays.source_quarters << '\n';
-      if (delays.backlog_ms < 0) continue;
-      backlogs << std::quoted(log) << ' ' << slot.first << ' ' << slot.second << ' '
-               << delays.backlog_ms << '\n';
-    }
+    for (const auto& [slot, delay_ms] : slots)
+      out << std::quoted(log) << ' ' << kDelaySlotS << ' ' << slot << ' ' << delay_ms << " -1\n";
   }
-  WriteHistory(backlog_file_, backlogs.str());
-  WriteHistory(quarters_file_, quarters.str());
   WriteHistory(file_, out.str());
 }
 

@@ -9,8 +9,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <sstream>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "node/service/disk.h"
@@ -69,45 +69,30 @@ class DiskWatch {
   DiskUse space_ GUARDED_BY(mutex_);
 };
 
-// In milliseconds; -1: not known.
-struct Delays {
-  int64_t other_site_ms = -1;  // the age of the newest data that the other site is known to hold
-  int64_t source_ms = -1;      // the longest time for which a source is not recorded
-  int64_t backlog_ms = -1;     // the age of the recovery point during an ordinary backlog
-};
+inline constexpr int64_t kDelaySlotS = 900, kDelaySlots = 96;
 
-struct DelaySpan {
-  int64_t slot_s = 0;
-  int64_t slots = 0;
-};
-inline constexpr DelaySpan kOneDay{900, 96};
-inline constexpr DelaySpan kOneMonth{21'600, 120};
-
-// The longest delays in one slot, and when they were measured. Bit N stands for the slot's Nth
-// quarter of an hour. It is 0 if the node did not run then, or did not know that delay.
-struct SlotDelays : Delays {
-  uint32_t other_site_quarters = 0, source_quarters = 0;
-};
-
-// The delays of each log over a day and over 30 days.
+// The longest delay to the other site in each quarter of an hour of the last day, for each log. It
+// is the age of the newest data that the other site is known to hold, in ms; -1: not known.
 class DelayHistory {
  public:
   explicit DelayHistory(const std::string& dir);
   ~DelayHistory();
 
-  // Records the current delays of each log. Logs that are not in `now` are forgotten.
-  void Note(int64_t wall_us, const std::map<std::string, Delays>& now);
-  // The longest delays in each slot, the oldest slot first. The last one is not over yet.
-  std::vector<SlotDelays> Of(const std::string& log, const DelaySpan& span, int64_t wall_us) const;
+  // Records the current delay of each log. Logs that are not in `now` are forgotten.
+  void Note(int64_t wall_us, const std::map<std::string, int64_t>& now);
+  // The oldest slot comes first. The last one is not over yet.
+  std::vector<int64_t> Of(const std::string& log, int64_t wall_us) const;
 
  private:
-  using Slot = std::pair<int64_t, int64_t>;  // slot_s, and the number of such slots since 1970
   void Write() const REQUIRES(mutex_);
 
-  // The quarters and the backlogs have their own files: older releases read no further columns.
-  const std::string file_, quarters_file_, backlog_file_;
+  const std::string file_;
   mutable Mutex mutex_;
-  std::map<std::string, std::map<Slot, SlotDelays>> logs_ GUARDED_BY(mutex_);
+  // By the number of the slot since 1970.
+  std::map<std::string, std::map<int64_t, int64_t>> logs_ GUARDED_BY(mutex_);
 };
+
+// A history that cannot be read starts empty.
+std::istringstream ReadHistory(const std::string& file);
 
 }  // namespace kembar

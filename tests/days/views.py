@@ -19,7 +19,7 @@ EXIT_CODES = {"Safe": 0, "Warning": 1, "Critical": 2, "Unknown": 3}
 RANKS = {"Safe": 0, "Warning": 1, "Unknown": 1, "Critical": 2}
 RECORDING, NETWORK = "Recording of SPSE", "Network between the sites"
 ALL_CLEAR, OWN_ALARMS_ONLY = "There is nothing to do.", "does not show the alarms of other sites"
-ONLY_THE_PAST = re.compile("no trouble|last trouble|no data")  # such a row says nothing against the present
+ONLY_THE_PAST = re.compile("no trouble|last trouble")  # such a row says nothing against the present
 
 
 def seconds(json_time):

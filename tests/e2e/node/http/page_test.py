@@ -150,24 +150,22 @@ class PageTest(ClusterTest):
         self.assertIn("grayscale", self.browser.ask("getComputedStyle(document.querySelector('main')).filter"))
 
     def month_of_delays(self, node, log):
-        """Gives the node a past: 2 s to the other site, twelve hours without a line, two silent sources, and eleven
-        days and three hours in which it was off."""
-        delays = os.path.join(node.data, "delays")
-
-        def noted():
-            with open(delays, encoding="ascii") as file:
-                return f'"{log}" 900 ' in file.read()
-        wait_for("the node to note its delays", lambda: os.path.exists(delays) and noted())
+        """Gives the node a past: 2 s to the other site, twelve hours without a link, three hours without a measurement,
+        and eleven days in which it was off."""
+        delays, outages = (os.path.join(node.data, name) for name in ("delays", "outages"))
         self.assertEqual(node.terminate(), 0)
-        now = int(time.time())
+        now, day = int(time.time()), 86_400
         with open(delays, "w", encoding="ascii") as file:
-            for seconds, slots in ((900, 96), (21_600, 120)):
-                for ago in range(1, slots):
-                    if ago in (range(8, 20) if seconds == 900 else range(12, 56)):
-                        continue
-                    away = 21_600 <= ago * seconds < 64_800
-                    file.write(f'"{log}" {seconds} {now // seconds - ago} {64_800_000 - ago * seconds * 1000 if away else 2_000} '
-                               f"{3_600_000 if ago in (20, 60) else 31_000}\n")
+            for ago in set(range(1, 96)) - set(range(8, 20)):
+                delay_ms = 64_800_000 - ago * 900_000 if 24 <= ago < 72 else 2_000
+                file.write(f'"{log}" 900 {now // 900 - ago} {delay_ms} -1\n')
+        with open(outages, encoding="ascii") as file:
+            key, _, *last_look = next(line for line in reversed(list(file)) if line.startswith('"')).split()
+        with open(outages, "w", encoding="ascii") as file:
+            print(key, (now - 40 * day) * 10**6, *last_look, file=file)
+            for cause, start, end, site in ((3, 14 * day, 3 * day, "tebo"), (2, 64_800, 21_600, "jambi")):
+                print(cause, (now - start) * 10**6, (now - end) * 10**6, 1, 0, f'"{site}"', file=file)
+            print(-1, file=file)
         node.start()
 
     def lose_document(self, cluster, package):
@@ -209,7 +207,8 @@ class PageTest(ClusterTest):
         self.check_old_page()
         history = tebo.get("/?lang=en")[1]
         self.assertNotIn("no trouble", history)
-        self.assertEqual(history.count("no data for 11 days in total"), 2)
+        self.assertIn("Network between the sites<small class=warn>last trouble from ", history)
+        self.assertIn(re.search(r'<path class=warn d="([^"]*)', history)[1].count("M"), (12, 13))
         self.assertIn("No data for 3 h (shaded)", history)
         self.log_in(cluster, tebo)
         self.check_both_pages("safe", tebo, cluster.log, alarm=False)

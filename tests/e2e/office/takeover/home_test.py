@@ -54,7 +54,8 @@ class HomeTest(PgTest):
         self.assertEqual(tebo.server.admin.sql(database, "SELECT paket FROM penawaran WHERE id = 101"), "2")
         listed = self.cluster.ctl("quarantine", "list").out
         self.assertIn("paket/2: 2 rows and 1 file", listed)
-        self.assertIn("came too late", self.cluster.try_ctl("report", "paket/2").out)
+        self.assertRegex(self.cluster.try_ctl("report", "paket/2").out,
+                         "(?s)came too late.*What Kembar has recorded of SPSE up to")
         self.assertEqual(self.warned(), [["tebo"]])
         self.assertIn("Next: kembarctl status", self.cluster.ctl(*listed.splitlines()[-1].split()[1:]).out)
         wait_for("the warning to end", lambda: not self.warned())

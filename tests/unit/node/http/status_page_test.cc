@@ -7,10 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
-#include <fstream>
 #include <future>
-#include <map>
 #include <string>
 
 #include "node/http/history_page.h"
@@ -333,68 +330,35 @@ TEST(StatusPage, TellsAWorkUnitNoValueOfAnAlarmAboutPackagesOrFiles) {
   }
 }
 
-TEST(StatusPage, DrawsTheDelaysOfTheLastDayAndMonth) {
+TEST(StatusPage, DrawsTheDelaysOfTheLastDay) {
   NodeSnapshot snapshot = Node(LogState::kProtected);
-  snapshot.source_silence_ms = 300'000;
   DelayHistory history("/nowhere");  // it says that it cannot be written
-  const std::string log = snapshot.logs.begin()->first;
-  history.Note(snapshot.wall_us - 7'200'000'000, {{log, {.other_site_ms = 41'000}}});
-  history.Note(snapshot.wall_us, {{log, {.other_site_ms = 2'000, .source_ms = 600'000}}});
+  history.Note(snapshot.wall_us - 7'200'000'000, {{"lpse-tebo", 41'000}});
+  history.Note(snapshot.wall_us, {{"lpse-tebo", 2'000}});
   snapshot.delays = &history;
   const std::string page = Page(snapshot, "en");
   EXPECT_TRUE(Shows(page,
                     "last 24 hours</h2>\n<small>No data for 1 h (shaded). The longest "
                     "measured delay was 41 s, 2 h ago"))
       << page;
-  EXPECT_TRUE(Shows(page, "Network between the sites<small class=warn>no data for 1 h in total"));
-  EXPECT_TRUE(Shows(page, "Recording of SPSE<small class=warn>last trouble on 17 Aug 2019<"));
-  EXPECT_TRUE(Shows(page, "<path class=warn d=\"M290 20V0"));
-}
-
-TEST(StatusPage, TellsABacklogFromTroubleInTheHistory) {
-  NodeSnapshot snapshot = Node(LogState::kProtected);
-  DelayHistory history("/nowhere");
-  history.Note(snapshot.wall_us, {{"lpse-tebo", {.source_ms = 1, .backlog_ms = 900'000}}});
-  snapshot.delays = &history;
-  EXPECT_TRUE(Shows(Page(snapshot, "en"), "no trouble since 17 Aug 2019; last backlog of uploads"));
-  snapshot.logs["lpse-tebo"].proof.captures = {{"documents/f", snapshot.wall_us - 100'000'000}};
-  EXPECT_TRUE(
-      Shows(Page(snapshot, "en"), "Recording of SPSE<small class=warn>confirmed only up to"));
 }
 
 constexpr int64_t kPageMinuteUs = 60'000'000, kPageHourUs = 60 * kPageMinuteUs;
 
-// The page of a node that has measured short delays for `ran_us`, except while it was off.
-std::string PageAfterDowntime(int64_t ran_us, int64_t off_ago_us, int64_t off_us,
-                              int64_t log_age_us) {
+// The section "Last 30 days" of a mirror that has this account.
+std::string MonthOf(const OutageAccount& account, NodeSnapshot node = Node(LogState::kProtected)) {
   setenv("TZ", "WIB-7", 1);
-  NodeSnapshot snapshot = Node(LogState::kProtected);
-  snapshot.logs["lpse-tebo"].drills.log_begun_us = kPageNowUs - log_age_us;
-  std::string dir = testing::TempDir() + "historyXXXXXX";
-  EXPECT_NE(mkdtemp(dir.data()), nullptr);
-  // DelayHistory::Note would write these files 3,000 times.
-  std::map<int64_t, uint32_t> quarters_by_slot;
-  {
-    std::ofstream delays(dir + "/delays"), measured(dir + "/delays-measured");
-    for (int64_t ago_us = ran_us; ago_us >= 0; ago_us -= 5 * kPageMinuteUs) {
-      if (ago_us <= off_ago_us && ago_us > off_ago_us - off_us) continue;
-      const int64_t quarter = (kPageNowUs - ago_us) / (15 * kPageMinuteUs);
-      if (ago_us < kDayUs) delays << "\"lpse-tebo\" 900 " << quarter << " 0 0\n";
-      quarters_by_slot[quarter / 24] |= 1U << (quarter % 24);
-    }
-    for (const auto& [slot, quarters] : quarters_by_slot) {
-      delays << "\"lpse-tebo\" 21600 " << slot << " 0 0\n";
-      measured << "\"lpse-tebo\" 21600 " << slot << ' ' << quarters << ' ' << quarters << '\n';
-    }
-  }
-  std::string page;
-  {
-    const DelayHistory history(dir);
-    snapshot.delays = &history;
-    page = Page(snapshot, "en");
-  }
-  std::filesystem::remove_all(dir);
-  return page;
+  const DelayHistory history("/nowhere");
+  node.delays = &history;
+  HtmlPage page({{"lang", "en"}}, kPageNowUs);
+  MonthSection(node, "lpse-tebo", {}, account, nullptr, &page);
+  return page.End("", nullptr).body;
+}
+
+OutageAccount AccountWith(OutageCause cause, int64_t ago_us, int64_t duration_us) {
+  Outage outage{cause, kPageNowUs - ago_us, kPageNowUs - ago_us + duration_us};
+  outage.parts = {outage};
+  return {{outage}, kPageNowUs - 99 * kDayUs};
 }
 
 // The number of bars of this class in the first strip.
@@ -403,49 +367,55 @@ int64_t BarsOf(const std::string& page, const std::string& css_class) {
   return std::ranges::count(page.substr(begin, page.find('>', begin) - begin), 'M');
 }
 
-TEST(StatusPage, DoesNotCallDaysWithoutDataFine) {
-  const std::string page = PageAfterDowntime(31 * kDayUs, 14 * kDayUs, 11 * kDayUs, 99 * kDayUs);
-  EXPECT_FALSE(Shows(page, "no trouble")) << page;
-  for (const std::string name : {"Network between the sites", "Recording of SPSE"}) {
-    EXPECT_TRUE(
-        Shows(page, name + "<small class=warn>no data for 11 days in total, last on 14 Aug 2019<"));
-  }
-  EXPECT_EQ(BarsOf(page, "gap"), 12) << "the first and the last of them in part";
-  EXPECT_EQ(BarsOf(page, "ok"), 18);
-  EXPECT_TRUE(Shows(page, "last 24 hours</h2>\n<small>At most 0 s"));
-}
-
-TEST(StatusPage, ShowsDowntimeThatBeganBeforeTheLast30Days) {
-  const std::string page = PageAfterDowntime(kDayUs, 0, 0, 99 * kDayUs);
-  EXPECT_TRUE(Shows(page, "no data for 28 days in total")) << page;
-}
-
-TEST(StatusPage, ShowsDowntimeWithinOneSlot) {
+TEST(StatusPage, DrawsEachDayOfAnOutageAsTrouble) {
   const std::string page =
-      PageAfterDowntime(31 * kDayUs, 4 * kPageHourUs, 2 * kPageHourUs, 99 * kDayUs);
-  EXPECT_TRUE(Shows(page, "no data for 2 h in total, last on 17 Aug 2019<")) << page;
-  EXPECT_EQ(BarsOf(page, "gap"), 1);
-  EXPECT_TRUE(Shows(page, "last 24 hours</h2>\n<small>No data for 2 h (shaded)."));
+      MonthOf(AccountWith(OutageCause::kMirrorSilent, 14 * kDayUs, 11 * kDayUs));
+  EXPECT_TRUE(Shows(page,
+                    "Network between the sites<small class=warn>last trouble from 3 Aug 2019 "
+                    "07:00:00 WIB to 14 Aug 2019 07:00:00 WIB<"))
+      << page;
+  EXPECT_TRUE(Shows(page, "Recording of SPSE<small>no trouble<"));
+  EXPECT_EQ(BarsOf(page, "warn"), 12) << "the first and the last of them in part";
+  EXPECT_EQ(BarsOf(page, "ok"), 18);
+  EXPECT_EQ(
+      BarsOf(MonthOf(AccountWith(OutageCause::kMirrorSilent, 98 * kDayUs, 97 * kDayUs)), "ok"), 1);
 }
 
-TEST(StatusPage, DoesNotCountARestartOrTheTimeBeforeTheLogAsDowntime) {
-  std::string page = PageAfterDowntime(31 * kDayUs, kPageHourUs, 10 * kPageMinuteUs, 99 * kDayUs);
-  EXPECT_TRUE(Shows(page, "Network between the sites<small>no trouble<")) << page;
-  page = PageAfterDowntime(2 * kDayUs, 0, 0, 2 * kDayUs);
-  EXPECT_TRUE(Shows(page, "Network between the sites<small>no trouble since 15 Aug 2019<")) << page;
-  EXPECT_EQ(BarsOf(page, "gap"), 0);
+TEST(StatusPage, NamesBothDaysOfAnOutageOverMidnight) {
+  const std::string page = MonthOf(
+      AccountWith(OutageCause::kNotRecorded, 7 * kPageHourUs + kPageMinuteUs, 2 * kPageMinuteUs));
+  EXPECT_TRUE(Shows(page,
+                    "Recording of SPSE<small class=warn>last trouble from 16 Aug 2019 23:59:00 WIB "
+                    "to 00:01:00 WIB<"))
+      << page;
 }
 
-// The verdict says "Undisturbed since" only if the history agrees.
-TEST(StatusPage, FindsAGapAfterATime) {
-  NodeSnapshot snapshot = Node(LogState::kProtected);
-  DelayHistory history("/nowhere");
-  for (const int64_t minutes_ago : {90, 30, 15, 0}) {
-    history.Note(kPageNowUs - minutes_ago * kPageMinuteUs, {{"lpse-tebo", {.other_site_ms = 0}}});
+TEST(StatusPage, DoesNotCallDaysFineThatWereNotWatchedOrHadNoMirror) {
+  const int64_t then_us = kPageNowUs - 2 * kDayUs;
+  for (const OutageAccount& account : {OutageAccount{{}, then_us}, OutageAccount{{}, 1, then_us}}) {
+    const std::string page = MonthOf(account);
+    EXPECT_TRUE(Shows(page, "Network between the sites<small>no trouble since 15 Aug 2019<"));
+    EXPECT_EQ(BarsOf(page, "ok"), 3);
   }
-  snapshot.delays = &history;
-  EXPECT_TRUE(LinkHasTroubleOrGapAfter(snapshot, "lpse-tebo", kPageNowUs - kPageHourUs));
-  EXPECT_FALSE(LinkHasTroubleOrGapAfter(snapshot, "lpse-tebo", kPageNowUs - 30 * kPageMinuteUs));
+  EXPECT_TRUE(Shows(MonthOf({}), "Network between the sites<small>nothing is known<"));
+}
+
+TEST(StatusPage, TellsABacklogFromTroubleInTheHistory) {
+  const OutageAccount account{.watched_since_us = kPageNowUs, .backlog_us = kPageNowUs};
+  EXPECT_TRUE(Shows(MonthOf(account), "no trouble since 17 Aug 2019; last backlog of uploads"));
+  NodeSnapshot node = Node(LogState::kProtected);
+  node.logs["lpse-tebo"].proof.captures = {{"documents/f", kPageNowUs - 100'000'000}};
+  EXPECT_TRUE(
+      Shows(MonthOf(account, node), "Recording of SPSE<small class=warn>confirmed only up to"));
+}
+
+TEST(StatusPage, TellsTheCommitteeWhichMirrorIsDown) {
+  NodeSnapshot node = Node(LogState::kStalled);
+  node.node = "tebo";
+  node.logs["lpse-tebo"].role = Role::kPrimary;
+  node.logs["lpse-tebo"].peers = {{.name = "jambi", .member = true}};
+  const std::string page = CommitteePage(node, "en");
+  EXPECT_LT(page.find("The mirror site Jambi is not responding."), page.find("</section>")) << page;
 }
 
 TEST(StatusPage, EscapesWhatComesFromOutside) {

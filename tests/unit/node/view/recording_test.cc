@@ -83,10 +83,6 @@ class RecordingTest : public ::testing::Test, protected MemoryLog {
     EXPECT_EQ(find(&unread), find(&recording_));
     return find(&recording_);
   }
-  RecordingDelay Delay() {
-    return *recording_.DelayNow(store_, kLog,
-                                {source_, last_, static_cast<int64_t>(last_) * kSecond, 2'000});
-  }
 
   const std::string source_ = "documents/f";
   const CaptureReport doubted_{.doubt = {.level = SourceDoubt::Level::kAlarm}};
@@ -99,7 +95,6 @@ TEST_F(RecordingTest, ADoubtCountsFromItsRecoveryPointAlsoLongAfterTheRepair) {
   ReportUpTo(200);
   EXPECT_EQ(Gap(), Seconds());
   ReportUpTo(799, 100, doubted_);
-  EXPECT_EQ(Delay().unrecorded_ms, 701'000);
   EXPECT_EQ(Gap(PartProof{.time_us = 1}), Seconds(100, -1));
   for (const uint64_t second : {800U, 810U, 7'000U}) {
     ReportUpTo(second);
@@ -129,11 +124,8 @@ TEST_F(RecordingTest, CatchingUpBelongsToTheGap) {
 TEST_F(RecordingTest, ABacklogIsAGapOnlyFromWhenItStopsMoving) {
   ReportUpTo(101);
   ReportUpTo(900, 100, busy_);
-  EXPECT_EQ(Delay().unrecorded_ms, 2'000);
-  EXPECT_EQ(Delay().backlog_ms, 800'000);
   EXPECT_EQ(Gap(PartProof{.time_us = 1, .backlog = busy_.backlog}), Seconds());
   ReportUpTo(920, 100);
-  EXPECT_EQ(Delay().unrecorded_ms, 22'000);
   ReportUpTo(1'000, 100, busy_);
   EXPECT_EQ(Gap(), Seconds());
   ReportUpTo(1'499, 100);
@@ -144,7 +136,6 @@ TEST_F(RecordingTest, ABacklogIsAGapOnlyFromWhenItStopsMoving) {
 TEST_F(RecordingTest, WaitingForTheNextScanIsNoGap) {
   ReportUpTo(101);
   ReportUpTo(900, 100, {.slack_s = 3'600});
-  EXPECT_EQ(Delay().unrecorded_ms, 2'000);
   ReportUpTo(910);
   EXPECT_EQ(Gap(), Seconds());
 }

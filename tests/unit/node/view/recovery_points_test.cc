@@ -175,7 +175,9 @@ TEST_F(MomentsTest, AnOutageBeginsAtTheLastCarriedRecoveryPoint) {
     NodeFacts node{.node = "tebo", .source_silence_ms = 1'800'000};
     node.logs[kLog].commit_index = last_;
     node.logs[kLog].proof.captures = {{.name = kRows, .time_us = 1, .fresh = true}};
-    return *FindLatestOutage(store_, node, kLog, 0);
+    RecordingHistory recording;
+    const std::vector<Outage> all = *FindOutages(store_, node, kLog, 0, {}, &recording);
+    return all.empty() ? std::nullopt : std::optional(all.front());
   };
   AddRecoveryPoint(kRows, 0);
   while (last_ < 600) AddBoth(1, 1);
