@@ -60,7 +60,8 @@ IncidentDetector::IncidentDetector(std::string source, IncidentRules rules, Star
       point_(start.point),
       log_time_us_(start.point.time_us),
       accepts_step_(!start.copied),
-      find_destinations_(std::move(start.find_destinations)) {}
+      find_destinations_(std::move(start.find_destinations)),
+      find_needed_(std::move(start.find_needed)) {}
 
 std::vector<std::string> IncidentDetector::Prefixes() const {
   if (files_) return {kDocumentPrefix};
@@ -79,6 +80,7 @@ void IncidentDetector::Know(const LoggedVersion& version) {
     const Result<Document> document = DecodeDocument(version.payload);
     if (!document.ok() || (!document->source.empty() && document->source != source_)) return;
     newest_file_ns_ = std::max(newest_file_ns_, document->mtime_ns);
+    NoteModified(item, *document);
     ledger_.Know({item, version.package, {}, ContentNumber(AsBytes(document->sha256))});
   }
 }
@@ -145,7 +147,7 @@ void IncidentDetector::TakeOwnItem(const v1::Record& record) {
       if (found != findings_.end()) {
         found->incident = incident;
       } else {
-        if (unsought_ > 0) CheckForMoves();  // otherwise the incident claims moved rows too
+        if (unsought_ > 0) ExcuseLosses();  // otherwise the incident claims moved rows too
         const uint32_t claim = ledger_.Open({incident.last_good_index, incident.last_good_time_us},
                                             {.logged = true,
                                              .hidden = incident.kind == IncidentKind::kHidden,
@@ -249,10 +251,20 @@ std::optional<LogPoint> IncidentDetector::MarkedWithin(const TableName& table, i
   return LogPoint{mark->index - 1, std::min(mark->time_us, log_time_us_)};
 }
 
-// False: the log cannot be read just now.
-bool IncidentDetector::CheckForMoves() {
+// Returns whether the path's previous version, if it has one, was modified over a day ago.
+bool IncidentDetector::NoteModified(const std::string& item, const Document& document) {
+  const auto before = young_.extract(LossId(item));
+  const int64_t modified_us = std::min(document.mtime_ns / 1'000, log_time_us_);
+  if (modified_us > log_time_us_ - kDayUs) young_[LossId(item)] = modified_us;
+  return before.empty() || before.mapped() <= log_time_us_ - kDayUs;
+}
+
+// Asks the log which losses do not count. False: it cannot be read just now.
+bool IncidentDetector::ExcuseLosses() {
   const auto find = [this](const LostRows& rows) { return find_destinations_(rows, point_.index); };
   if (find_destinations_ && !ledger_.KeepFound(find).ok()) return false;
+  if (find_needed_ && !ledger_.KeepToNeededFiles(std::bind_front(find_needed_, point_.index)).ok())
+    return false;
   unsought_ = 0;
   return true;
 }
@@ -302,7 +314,12 @@ void IncidentDetector::TakeOfDirectory(const v1::Record& record) {
     if (document.ok()) {
       const bool newer = document->mtime_ns > newest_file_ns_;
       if (newer && !ledger_.compared()) newest_file_ns_ = document->mtime_ns;
-      ledger_.Put({item, record.package(), {}, ContentNumber(AsBytes(document->sha256)), newer},
+      ledger_.Put({item,
+                   record.package(),
+                   {},
+                   ContentNumber(AsBytes(document->sha256)),
+                   newer,
+                   NoteModified(item, *document)},
                   point_);
     }
   }
@@ -377,6 +394,7 @@ void IncidentDetector::Check(int64_t now_us) {
   if (!concludes) checked_us_ = now_us;
   changed_ = false;
   unjudged_ = 0;
+  std::erase_if(young_, [this](const auto& one) { return one.second <= log_time_us_ - kDayUs; });
   Update();
   const std::optional<Loss> loss = ledger_.Judge();
   if (!loss && !hidden_) return much_since_us_.reset();
@@ -391,8 +409,8 @@ void IncidentDetector::Check(int64_t now_us) {
     return;
   // Records that are read again open no incident, because the log already has those of that time.
   const bool quiet = point_.index < quiet_until_;
-  if (!files_ && unsought_ >= (quiet ? std::max<uint64_t>(rules_.min, 1) : 1)) {
-    if (CheckForMoves()) return Check(now_us);
+  if (unsought_ >= (quiet ? std::max<uint64_t>(rules_.min, 1) : 1)) {
+    if (ExcuseLosses()) return Check(now_us);
     if (!concludes) return;
   }
   if (quiet) return;

@@ -18,6 +18,7 @@
 #include "kembar/v1/record.pb.h"
 #include "kembar/v1/tender.pb.h"
 #include "replicator/plan/log_history.h"
+#include "replicator/schema/document.h"
 #include "replicator/schema/history.h"
 #include "replicator/schema/incident.h"
 #include "tools/common/incidents/losses.h"
@@ -48,6 +49,8 @@ class IncidentDetector {
     // Reads the log up to this index. It is asked again after an error. Without it, nothing is
     // found.
     std::function<Result<RowDestinations>(const LostRows&, uint64_t)> find_destinations = {};
+    // The LossIds of the files that the rows of packages lead to at this index. Without it, all do.
+    std::function<Result<std::unordered_set<uint64_t>>(uint64_t)> find_needed = {};
   };
   IncidentDetector(std::string source, IncidentRules rules, Start start);
 
@@ -96,7 +99,8 @@ class IncidentDetector {
                  int64_t time_us);
   // The point before this table was marked, unless that is longer ago.
   std::optional<LogPoint> MarkedWithin(const TableName& table, int64_t us) const;
-  bool CheckForMoves();
+  bool ExcuseLosses();
+  bool NoteModified(const std::string& item, const Document& document);
   void EndStep(int64_t source_us, int64_t logged_us, bool accepted);
   bool IsRefilling() const;
   void CheckIfDue(int64_t now_us);
@@ -124,6 +128,7 @@ class IncidentDetector {
   uint64_t step_deletions_ = 0;
   capture::SchemaHistory tables_;  // each record has the time of the one before it
   const decltype(Start::find_destinations) find_destinations_;
+  const decltype(Start::find_needed) find_needed_;
   uint64_t unsought_ = 0;  // the losses since the last check for moves
 
   // Here a claim is the record by which an agent becomes the source's writer, and not the ledger's.
@@ -131,6 +136,8 @@ class IncidentDetector {
   int64_t moved_us_ = 0;  // when it took the source
   // The latest modification of a file, apart from those that are being compared.
   int64_t newest_file_ns_ = 0;
+  std::unordered_map<uint64_t, int64_t>
+      young_;            // the files modified within a day, with their times
   std::string marker_;   // the payload that has ended the database's last step
   bool claims_ = false;  // this batch has a claim, so its marker only repeats the last one
 

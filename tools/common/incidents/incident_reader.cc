@@ -244,6 +244,15 @@ Result<std::unique_ptr<IncidentDetector>> IncidentReader::Prepare(
     LogWarning("source={} a loss may be a move: {}", source, destinations.status().ToString());
     return RowDestinations();  // what cannot be judged is an incident
   };
+  start.find_needed = [this](uint64_t index) -> Result<std::unordered_set<uint64_t>> {
+    history::LogReader reader(node, log, SkippingDamage());
+    ASSIGN_OR_RETURN(const client::Needs needs, client::FindNeeds(&reader, index, {}));
+    std::unordered_set<uint64_t> needed;
+    for (const auto& [item, need] : needs.documents) {
+      if (need.package != kNoPackage) needed.insert(LossId(item));
+    }
+    return needed;
+  };
 
   auto detector = std::make_unique<IncidentDetector>(source, note.rules, std::move(start));
   for (const std::string& prefix : detector->Prefixes()) {

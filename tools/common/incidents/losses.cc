@@ -2,6 +2,7 @@
 #include "tools/common/incidents/losses.h"
 
 #include <algorithm>
+#include <ranges>
 #include <unordered_map>
 #include <utility>
 
@@ -36,20 +37,23 @@ class LossLedger::Tally {
       if (gone.kept) continue;
       if (gone.claim != 0) {
         AddClaimed(gone.group);
-      } else if (Shift(gone.group, 1) > 0 && gone.was.package != 0) {
-        Harm(gone, /*held=*/&step == &ledger_.held_);
+      } else if (Shift(gone.group, 1) > 0) {
+        if (gone.old_upload) old_uploads_.insert(gone.was.name);
+        if (gone.was.package != 0) Harm(gone, /*held=*/&step == &ledger_.held_);
       }
     }
   }
 
   uint64_t lost() const { return static_cast<uint64_t>(lost_); }
-  // If much is missing: the configured share of all items, or of the table that has lost much.
+  // If much is missing: the configured share of all items, or of the table that has lost much. Or
+  // the minimum, because an application does not rewrite the old files of its packages in bulk.
   std::optional<uint64_t> Much() const {
     if (lost() < ledger_.rules_.min) return std::nullopt;
     const uint64_t share = ShareOf(std::max(all_, lost_));
     const uint64_t ruined = std::min(ruined_, lost());
     const bool of_packages = ruined > 0 && ruined * 100 >= packages_ * ledger_.rules_.percent;
     if (lost() >= share || of_packages) return share;
+    if (old_uploads_.size() >= ledger_.rules_.min) return ledger_.rules_.min;
     for (const uint32_t table : large_) {
       const Count& count = counts_.at(table);
       const uint64_t of_table = ShareOf(static_cast<int64_t>(ledger_.tables_.all[table].items) +
@@ -117,6 +121,7 @@ class LossLedger::Tally {
   std::set<uint32_t> large_;                    // the tables that may lack the minimum of rows
   bool before_claim_ = false;  // the walk back has passed a claimed item that is still missing
   std::unordered_map<uint32_t, Harmed> harmed_;  // by package
+  std::unordered_set<uint64_t> old_uploads_;     // by name
   int64_t lost_ = 0;
   int64_t all_;
   uint64_t ruined_ = 0;
@@ -222,7 +227,8 @@ void LossLedger::Put(const Item& item, const LogPoint& before) {
               .group = of_ == Of::kRows ? GroupOf(table) : was->content,
               .overwritten = true,
               .kept = restores,
-              .by_move = by_move},
+              .by_move = by_move,
+              .old_upload = item.replaces_old},
              before);
   }
   if (current_.gone.empty() && current_.gains.empty()) current_.before = before;
@@ -409,6 +415,18 @@ void LossLedger::KeepScratch() {
       }
     }
   }
+}
+
+Status LossLedger::KeepToNeededFiles(
+    const std::function<Result<std::unordered_set<uint64_t>>()>& find) {
+  auto all = steps_ | std::views::transform(&Step::gone) | std::views::join;
+  const auto is_unplaced = [](const Gone& one) { return one.old_upload && one.was.package == 0; };
+  if (std::ranges::none_of(all, is_unplaced)) return {};
+  ASSIGN_OR_RETURN(const std::unordered_set<uint64_t> needed, find());
+  for (Gone& gone : all) {
+    if (is_unplaced(gone)) gone.old_upload = needed.contains(gone.was.name);
+  }
+  return {};
 }
 
 void LossLedger::KeepWhatLivesOn() {

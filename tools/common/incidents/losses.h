@@ -79,6 +79,7 @@ class LossLedger {
     std::string_view table;    // empty for a file
     uint32_t content = 0;      // a part of its hash; a deletion needs none
     bool newer = false;        // it was made after all that the log had before a move
+    bool replaces_old = false;  // any file that it overwrites is over a day old
   };
 
   LossLedger(Of of, IncidentRules rules) : of_(of), rules_(rules) {}
@@ -124,6 +125,10 @@ class LossLedger {
   // If such a table loses them in a later step, that is its own loss, and the move stays a move.
   Status KeepFound(const std::function<Result<RowDestinations>(const LostRows&)>& find);
 
+  // The minimum of overwritten old files is much by itself, if packages need them. Rows may lead to
+  // a file outside the packages, so it counts until this call. `find` returns the needed LossIds.
+  Status KeepToNeededFiles(const std::function<Result<std::unordered_set<uint64_t>>()>& find);
+
   struct Opening {
     bool logged = false;       // the log has the incident, so earlier ones give way to it
     bool hidden = false;       // it is about all files that a mount hides
@@ -153,6 +158,7 @@ class LossLedger {
     bool kept = false;  // it lives on in another table or under another name, or it was scratch
     bool scratch = false;
     bool by_move = false;
+    bool old_upload = false;  // an overwritten old file that a package may need
     uint32_t claim = 0;  // 0: none has ever had it
   };
   struct Gain {

@@ -276,6 +276,42 @@ TEST_F(JudgeTest, AClosedIncidentStaysClosedAfterALateUpdate) {
   EXPECT_TRUE(detector_.registry().Open().empty());
 }
 
+// Overwrites so many of 5,000 files of packages, `rounds` times. Each version has this age.
+size_t IncidentsAfterOverwriting(int files, int rounds, int64_t age_hours) {
+  constexpr int64_t kNowUs = 1'800'000'000 * kJudgedSecond;
+  IncidentDetector detector("documents/files", {}, {.point = {1, kNowUs}});
+  v1::Record record;
+  record.set_index(1);
+  record.set_time_us(kNowUs);
+  record.set_kind(v1::RECORD_KIND_PUT);
+  record.set_source("documents/files");
+  record.set_package("paket/1");
+  for (int round = 0; round <= rounds; ++round) {
+    const int count = round == 0 ? 5'000 : files;
+    for (int n = 0; n < count; ++n) {
+      const Digest content = Sha256({std::to_string(round * 5'000 + n)});
+      const Document file{.path = std::to_string(n),
+                          .size = 1,
+                          .mtime_ns = (kNowUs - age_hours * 3'600 * kJudgedSecond) * 1'000,
+                          .sha256 = content,
+                          .chunks = {content}};
+      record.set_index(record.index() + 1);
+      record.set_item(DocumentItem(file.path));
+      record.set_payload(EncodeDocument(file));
+      record.set_batch_end(n + 1 == count);
+      detector.Take(record);
+    }
+  }
+  detector.Conclude();
+  return detector.findings().size();
+}
+
+TEST(OverwrittenFiles, AHundredOldOnesAreAnIncidentWhateverTheirShare) {
+  EXPECT_EQ(IncidentsAfterOverwriting(100, 1, 25), 1U);
+  EXPECT_EQ(IncidentsAfterOverwriting(99, 3, 25), 0U);
+  EXPECT_EQ(IncidentsAfterOverwriting(900, 1, 23), 0U);
+}
+
 TEST(IncidentBook, AnIncidentThatCannotBeReadStillRaisesItsAlarm) {
   for (const char* payload :
        {"", "[1]", "{\"kind\":7,\"value\":\"x\",\"examples\":3,\"lost\":-1}"}) {
