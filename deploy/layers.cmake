@@ -102,7 +102,7 @@ kembar_layer(tools/common/client client USES ${records} kembar/v1 proto/wire nod
   replicator/plan)
 kembar_layer(tools/common/postgres postgres USES ${tool})
 kembar_layer(tools/common/history history USES ${client} replicator/plan)
-kembar_layer(tools/common/files files USES ${client} common/history)
+kembar_layer(tools/common/files files USES ${client} replicator/plan common/history)
 kembar_layer(tools/common/sql sql USES ${client} common/postgres common/history)
 kembar_layer(tools/common/incidents incidents USES ${client} replicator/plan common/mapping common/history)
 kembar_layer(tools/common/settings settings USES ${tool} proto/wire node/connection common/mapping common/files)

@@ -6,6 +6,7 @@
 
 #include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
+#include "replicator/plan/late_files.h"
 #include "replicator/schema/file_fit.h"
 #include "replicator/schema/items.h"
 
@@ -75,8 +76,18 @@ Result<std::optional<int64_t>> RowsArrivedUntil(LogHistory* log, uint64_t as_of)
   return until_us;
 }
 
-Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspect) {
-  Transit transit{.as_of = as_of};
+bool Transit::Excludes(const LoggedVersion& version) const {
+  if (version.index <= arrived) return false;
+  const Result<Document> file = DecodeDocument(version.payload);  // a deletion has none
+  return !file.ok() || WrittenUs({.document = *file, .time_us = version.time_us}) > target_us;
+}
+
+Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspect,
+                            int64_t target_us) {
+  Transit transit{.as_of = as_of, .target_us = target_us};
+  if (target_us != 0) {
+    ASSIGN_OR_RETURN(transit.arrived, log->IndexAt(target_us, kNewestRecord));
+  }
   ASSIGN_OR_RETURN(const std::optional<int64_t> until_us, RowsArrivedUntil(log, as_of));
   if (until_us > 0) transit.rows_until_us = *until_us;
   // No row of a retired database is on its way.
@@ -91,6 +102,10 @@ Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspe
         if (!one.deleted) transit.last_row_us = std::max(transit.last_row_us, one.time_us);
         return true;
       }));
+  if (target_us == 0) return transit;
+  ASSIGN_OR_RETURN(const LateFiles late,
+                   FindLateFiles(log, {transit.arrived, kNewestRecord, target_us}));
+  for (const Spoiled& one : late.known) transit.as_of = std::max(transit.as_of, one.as_of);
   return transit;
 }
 

@@ -8,6 +8,10 @@
 // - An earlier version counts only if the file was replaced after the time up to which all rows
 //   have arrived. The row must state its size or its hash.
 //
+// If the target is a time, the record is that of the last commit up to that time. After an outage,
+// the log has later changes of files before that record, and earlier ones after it. So a version
+// that arrived after the time counts only if it was written before it.
+//
 // Pure.
 #pragma once
 
@@ -44,9 +48,21 @@ struct Transit {
   // The time of the last restored transaction. A file that was written until then may not have
   // arrived. 0: no later version is taken.
   int64_t last_row_us = 0;
+  // If the target is a time: that time, and the last record that the log had then.
+  int64_t target_us = 0;
+  uint64_t arrived = kNewestRecord;
+
+  // Whether this version of a file is too new for that time. A deletion has no time of its own.
+  bool Excludes(const LoggedVersion& version) const;
+  // True: there were some.
+  bool DropExcluded(std::vector<LoggedVersion>* versions) const {
+    return std::erase_if(*versions, [this](const auto& one) { return Excludes(one); }) > 0;
+  }
 };
-// `later_is_suspect`: an incident may have spoiled the versions after `as_of`.
-Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspect);
+// `later_is_suspect`: an incident may have spoiled the versions after `as_of`. With a `target_us`,
+// the result's `as_of` moves on to the last version of a file that was written by then.
+Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspect,
+                            int64_t target_us = 0);
 // Up to which time all rows have arrived, by the reports. 0: none proves a time. Nothing: no
 // database has reported.
 Result<std::optional<int64_t>> RowsArrivedUntil(LogHistory* log, uint64_t as_of);

@@ -303,6 +303,16 @@ def written_unseen(diary, seen):
     return {path for names in paths if names & unseen for path in names}
 
 
+@exception("Until you `touch` the file, every restore takes its earlier version, unless the hash in its row proves the "
+           "new one.",
+           "file-wrong file-older-than-the-log document-lost")
+def doubted_write(diary, seen, fault):
+    """The takeover must have named the file."""
+    path = fault.value or fault.text
+    return path in written_unseen(diary, seen) and any(
+        one["kind"] == "passed-over" and path in one["subjects"] for one in seen.answer["losses"])
+
+
 @exception("A write that leaves a file's size and modification time unchanged looks like disk corruption, unless the "
            "agent has seen it happen.",
            "alarm-without-cause")

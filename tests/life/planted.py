@@ -241,6 +241,17 @@ def seen_write_is_called_damage(call):
             call.add_alarm("upload-damaged", cause.about)
 
 
+@planted("takeover", "each file: file-wrong", step(0, "replace", files=1, how="same size and time", seconds=0),
+         outside="doubted write", lost_at=2)
+def seen_write_is_passed_over(call):
+    for cause in call.diary.causes:
+        if cause.kind == "write with the old time":
+            with open(f"{call.world.restored}/{cause.about}", "r+b") as file:
+                file.write(b"an earlier version")
+            call.answer["losses"].append({"kind": "passed-over", "subjects": [cause.about], "rows": 0, "files": 0,
+                                          "packages": [], "what": "", "hint": "", "instead": None})
+
+
 @planted("takeover", "true losses: needless-refusal", step(0, "kill", program="agent", seconds=0),
          outside="restarted primary", lost_at=2)
 def killed_agent_is_a_doubt(call):

@@ -349,8 +349,7 @@ constexpr Row kDataRows[] = {
             "earlier version."))
         .Steps({{MsgPattern("the first named file is right"), MsgPattern("say so"), At::kSpse,
                  "touch -c {file}"},
-                {MsgPattern("it is damaged"),
-                 MsgPattern("restore it, with any options behind its name"), At::kSpse,
+                {MsgPattern("it is damaged"), MsgPattern("restore its trusted version"), At::kSpse,
                  "kembarctl restore documents --to {place} --overwrite --path FILE{log}"}}),
     Row(kDeletionsUnseen, "deletions-unseen", kWarning, Layer::kData)
         .Says(MsgPattern(

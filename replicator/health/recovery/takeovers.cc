@@ -45,6 +45,7 @@ TakeoverRecord TakeoverRecordIn(const HistoryJson& json) {
   const Result<int64_t> until_us = ParseTime(json.value("until", ""));
   if (json.contains("until")) record.until_us = until_us.ok() ? *until_us : 0;
   if (json.contains("good_files")) record.good_files = CountInHistoryJson(json, "good_files");
+  record.target_us = json.value("target_us", int64_t{0});
   record.all_rows = json.value("all_rows", false);
   if (json.contains("recovery")) record.recovery = RecoveryFromJson(json.at("recovery"));
   for (const HistoryJson& loss : json.at("losses")) record.losses.push_back(RecordedLossIn(loss));
@@ -102,6 +103,7 @@ std::string TakeoverRecord::Encode() const {
                       {"losses", HistoryJson::array()}};
   if (until_us) json["until"] = *until_us == 0 ? "" : JsonTime(*until_us);
   if (good_files != 0) json["good_files"] = good_files;
+  if (target_us != 0) json["target_us"] = target_us;
   if (all_rows) json["all_rows"] = true;
   if (std::optional<RecoveryAccount> account = recovery) {
     account->LimitNames(kRecordedMissingNamesMax);

@@ -51,6 +51,7 @@ struct TakeoverRecord {
   std::optional<RecoveryAccount> recovery = {};  // unset without `until_us`, and up to 0.7.0
   // For `good_files`, the rows outside the packages have counted too. Up to 0.7.0 they did not.
   bool all_rows = false;
+  int64_t target_us = 0;  // no restored file was written after it; 0: the target was no time
 
   RecoveryAccount Account() const {
     return recovery.value_or(RecoveryAccount{.safe_until_us = until_us.value_or(0)});

@@ -100,11 +100,9 @@ void Auditor::NameSuspects() {
   const auto reported =
       std::exchange(doubtful_, recorder_->suspects().Recorded(recorder_->known()));
   facts_->damaged.clear();
-  for (const auto& [path, options] : doubtful_) {
-    facts_->damaged.push_back(EncodePath(path) + " (" + options + ")");
-    if (reported.contains(path)) continue;
-    note_(false,
-          EncodePath(path) + " may be damaged, and is recorded; the version before: " + options);
+  for (const std::string& path : doubtful_) {
+    facts_->damaged.push_back(EncodePath(path));
+    if (!reported.contains(path)) note_(false, EncodePath(path) + " may be damaged");
   }
   for (const auto& [path, ctime_ns] : damaged_) {
     if (!doubtful_.contains(path)) facts_->damaged.push_back(EncodePath(path));

@@ -80,7 +80,7 @@ class Auditor {
       reader_;                              // reads the file next_; unset: reading has not begun
   files::AuditReport last_;                 // the last result, without repaired troubles and damage
   std::map<std::string, int64_t> damaged_;  // as in AuditReport
-  std::map<std::string, std::string> doubtful_;  // of SuspectContents::Recorded
+  std::set<std::string> doubtful_;          // of SuspectContents::Recorded
   int64_t verified_us_ = 0;                      // as in AuditReport
   bool loaded_ = false;
   bool unwritten_ = false;  // last_ is not in the log yet

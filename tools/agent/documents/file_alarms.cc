@@ -42,12 +42,10 @@ std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::
          .cause = status.unreadable > 0 ? status.unreadable_cause : Cause::kFileChanging});
   }
   if (!status.damaged.empty()) {
-    std::vector<std::string> paths = NamesThatFit(status.damaged, kSubjectsBytesMax);
-    for (std::string& path : paths) path = path.substr(0, path.find(' '));
     alarms.push_back(
         {.condition = Condition::kUploadDamaged,
          .values = {std::to_string(status.damaged.size()), SomeFilesText(status.damaged)},
-         .subjects = paths});
+         .subjects = NamesThatFit(status.damaged, kSubjectsBytesMax)});
   }
   if (const documents::SyncFailures& unsynced = status.unsynced; unsynced.count > 0) {
     alarms.push_back(

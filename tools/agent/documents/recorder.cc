@@ -341,7 +341,7 @@ Result<Outcomes> Recorder::Record(const files::Tree& tree, Candidates* candidate
 Status Recorder::AppendArrived(const VanishedFiles& vanished, std::vector<ReadFileVersion>* arrived,
                                Outcomes* outcomes) {
   if (arrived->empty()) return {};
-  std::map<int64_t, std::vector<const KnownFile*>> gone;  // by the mtimes that have arrived
+  std::map<int64_t, std::vector<const files::KnownFile*>> gone;  // by the mtimes that have arrived
   for (const auto& [document, facts] : *arrived) gone.try_emplace(facts.mtime_ns);
   for (const auto& [path, since_ns] : vanished) {
     const auto file = known_.find(path);
@@ -351,9 +351,9 @@ Status Recorder::AppendArrived(const VanishedFiles& vanished, std::vector<ReadFi
   Batch batch;
   std::map<std::string, int64_t> damaged;  // with their ctimes
   for (auto& [document, facts] : *arrived) {
-    ASSIGN_OR_RETURN(const ContentVerdict verdict,
+    ASSIGN_OR_RETURN(const files::ContentVerdict verdict,
                      Judge(document.path, document.sha256, facts, gone[facts.mtime_ns], &batch));
-    if (verdict == ContentVerdict::kDamaged) {
+    if (verdict == files::ContentVerdict::kDamaged) {
       damaged[document.path] = facts.ctime_ns;
       transfers_.NoteLeftover(document);
       outcomes->emplace_back(document.path, Status(Code::kCorrupt, Msg("the disk has damaged it")));
@@ -491,7 +491,7 @@ Status Recorder::Append(Batch batch) {
   on_waiting(Status::Ok());
   ++position_;
   known_at_ = answer->index();
-  for (const SuspectContent& suspect : batch.suspects) {
+  for (const files::SuspectContent& suspect : batch.suspects) {
     suspects_.Add(suspect);
     unhashed_.erase(suspect.path);
   }

@@ -17,12 +17,12 @@
 #include <string>
 #include <vector>
 
-#include "tools/agent/documents/suspects.h"
 #include "tools/agent/documents/transfers.h"
 #include "tools/agent/documents/uploader_name.h"
 #include "tools/agent/documents/watcher.h"
 #include "tools/common/client/claims.h"
 #include "tools/common/files/known_files.h"
+#include "tools/common/files/suspects.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/mapping/mapping.h"
 
@@ -73,7 +73,7 @@ class Recorder {
   // read next is taken for that damage, unless the file is repaired before.
   void RecallDamage(const std::string& path, int64_t ctime_ns);
   void NoteRepaired(const std::string& path) { unhashed_.erase(path); }
-  const SuspectContents& suspects() const { return suspects_; }
+  const files::SuspectContents& suspects() const { return suspects_; }
 
   // Sends one slice of the ready `candidates`, and records the files of one slice that has arrived.
   // It takes a second or two. `is_open` says which files get Document::open. A new file may be
@@ -122,7 +122,7 @@ class Recorder {
     v1::AppendRequest request;
     std::vector<std::pair<std::string, std::optional<files::KnownVersion>>>
         changes;  // nullopt: deleted
-    std::vector<SuspectContent> suspects;
+    std::vector<files::SuspectContent> suspects;
   };
 
   // Calls `read` with the primary.
@@ -137,12 +137,13 @@ class Recorder {
   Result<bool> LeaveToOther(const std::string& package, const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
   Status LoadSuspects(const v1::AsOf& as_of);
-  Result<bool> IsEarlierVersion(const KnownFile& file, const Digest& sha256);
-  TrustedVersion LastTrusted(const KnownFile& file) const;
+  Result<bool> IsEarlierVersion(const files::KnownFile& file, const Digest& sha256);
+  files::TrustedVersion LastTrusted(const files::KnownFile& file) const;
   // Adds a content that is newly suspected to `batch`.
-  Result<ContentVerdict> Judge(const std::string& path, const Digest& sha256,
-                               const files::FileFacts& facts,
-                               const std::vector<const KnownFile*>& vanished, Batch* batch);
+  Result<files::ContentVerdict> Judge(const std::string& path, const Digest& sha256,
+                                      const files::FileFacts& facts,
+                                      const std::vector<const files::KnownFile*>& vanished,
+                                      Batch* batch);
   Status AppendArrived(const VanishedFiles& vanished, std::vector<ReadFileVersion>* arrived,
                        Outcomes* outcomes);
   void Put(const Document& document, Batch* batch) const;
@@ -165,7 +166,7 @@ class Recorder {
   v1::AsOf loaded_as_of_;
   files::KnownFiles known_;
   uint64_t known_at_ = 0;  // known_ is the state as of this record
-  SuspectContents suspects_;
+  files::SuspectContents suspects_;
   std::set<std::string> written_;   // see NoteEvents
   std::set<std::string> unhashed_;  // see RecallDamage
   std::set<std::string> mounts_;

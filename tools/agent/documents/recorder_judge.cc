@@ -19,9 +19,9 @@ std::string SuspectsPrefix(const std::string& source) {
 }  // namespace
 
 Status Recorder::LoadSuspects(const v1::AsOf& as_of) {
-  SuspectContents listed;
+  files::SuspectContents listed;
   const auto take = [&listed](const LoggedVersion& version) {
-    if (const auto suspect = DecodeSuspect(version.payload)) listed.Add(*suspect);
+    if (const auto suspect = files::DecodeSuspect(version.payload)) listed.Add(*suspect);
   };
   RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, SuspectsPrefix(source_), take));
   suspects_ = std::move(listed);
@@ -68,16 +68,17 @@ void Recorder::RecallDamage(const std::string& path, int64_t ctime_ns) {
 Result<bool> Recorder::CheckForDamage(const std::string& path, const Digest& sha256,
                                       const files::FileFacts& facts) {
   Batch batch;
-  ASSIGN_OR_RETURN(const ContentVerdict verdict, Judge(path, sha256, facts, {}, &batch));
+  ASSIGN_OR_RETURN(const files::ContentVerdict verdict, Judge(path, sha256, facts, {}, &batch));
   // A doubt goes into the log together with its version.
-  if (verdict != ContentVerdict::kDamaged) return false;
+  if (verdict != files::ContentVerdict::kDamaged) return false;
   if (!batch.suspects.empty()) RETURN_IF_ERROR(Append(std::move(batch)));
   return true;
 }
 
-Result<bool> Recorder::IsEarlierVersion(const KnownFile& file, const Digest& sha256) {
+Result<bool> Recorder::IsEarlierVersion(const files::KnownFile& file, const Digest& sha256) {
   const files::KnownVersion& known = file.second;
-  const SuspectContent* const newest = suspects_.Find(file.first, known.sha256, known.mtime_ns);
+  const files::SuspectContent* const newest =
+      suspects_.Find(file.first, known.sha256, known.mtime_ns);
   if (newest != nullptr && newest->good.sha256 == sha256) return true;
   ASSIGN_OR_RETURN(const std::vector<Document> versions, ReadVersions(known.package, file.first));
   // An old content under a newer time is damage: the disk has lost a write.
@@ -86,32 +87,32 @@ Result<bool> Recorder::IsEarlierVersion(const KnownFile& file, const Digest& sha
   });
 }
 
-TrustedVersion Recorder::LastTrusted(const KnownFile& file) const {
+files::TrustedVersion Recorder::LastTrusted(const files::KnownFile& file) const {
   const auto& [path, known] = file;
-  const SuspectContent* const newest = suspects_.Find(path, known.sha256, known.mtime_ns);
-  return newest != nullptr ? newest->good : TrustedVersion{path, known_at_, known.sha256};
+  const files::SuspectContent* const newest = suspects_.Find(path, known.sha256, known.mtime_ns);
+  return newest != nullptr ? newest->good : files::TrustedVersion{path, known_at_, known.sha256};
 }
 
-Result<ContentVerdict> Recorder::Judge(const std::string& path, const Digest& sha256,
-                                       const files::FileFacts& facts,
-                                       const std::vector<const KnownFile*>& vanished,
-                                       Batch* batch) {
-  if (files::IsOwnFile(path)) return ContentVerdict::kSound;
+Result<files::ContentVerdict> Recorder::Judge(const std::string& path, const Digest& sha256,
+                                              const files::FileFacts& facts,
+                                              const std::vector<const files::KnownFile*>& vanished,
+                                              Batch* batch) {
+  if (files::IsOwnFile(path)) return files::ContentVerdict::kSound;
   const auto own = known_.find(path);
-  const KnownFile* const before = own != known_.end() && HasSizeAndTime(own->second, facts)
-                                      ? &*own
-                                      : FindFormerName(vanished, path, sha256, facts);
-  const SuspectContent* const suspect = suspects_.Find(path, sha256, facts.mtime_ns);
+  const files::KnownFile* const before = own != known_.end() && HasSizeAndTime(own->second, facts)
+                                             ? &*own
+                                             : FindFormerName(vanished, path, sha256, facts);
+  const files::SuspectContent* const suspect = suspects_.Find(path, sha256, facts.mtime_ns);
   // No event ties the two names if the file was moved into a folder that had no watch yet.
   const bool written =
       written_.contains(path) || (before != nullptr && written_.contains(before->first));
-  ContentEvidence evidence{.sha256 = sha256,
-                           .facts = facts,
-                           .before = before != nullptr ? &before->second : nullptr,
-                           .renamed = before != nullptr && before->first != path,
-                           .written = written,
-                           .suspected = suspect != nullptr};
-  TrustedVersion good = suspect != nullptr ? suspect->good : TrustedVersion();
+  files::ContentEvidence evidence{.sha256 = sha256,
+                                  .facts = facts,
+                                  .before = before != nullptr ? &before->second : nullptr,
+                                  .renamed = before != nullptr && before->first != path,
+                                  .written = written,
+                                  .suspected = suspect != nullptr};
+  files::TrustedVersion good = suspect != nullptr ? suspect->good : files::TrustedVersion();
   if (before != nullptr && before->second.sha256 != sha256) {
     good = LastTrusted(*before);
     ASSIGN_OR_RETURN(evidence.earlier, IsEarlierVersion(*before, sha256));
@@ -120,9 +121,9 @@ Result<ContentVerdict> Recorder::Judge(const std::string& path, const Digest& sh
     if (unhashed_.contains(path) && !evidence.written && !evidence.earlier)
       evidence.suspected = true;
   }
-  const ContentVerdict verdict = JudgeContent(evidence);
+  const files::ContentVerdict verdict = JudgeContent(evidence);
   // A suspect content is recorded once for each path.
-  if (verdict == ContentVerdict::kSound || (suspect != nullptr && suspect->path == path))
+  if (verdict == files::ContentVerdict::kSound || (suspect != nullptr && suspect->path == path))
     return verdict;
   batch->suspects.push_back({path, sha256, facts.mtime_ns, std::move(good)});
   const std::string payload = EncodeSuspect(batch->suspects.back());

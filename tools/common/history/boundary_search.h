@@ -16,4 +16,9 @@ Result<TransactionBoundary> BoundaryUpTo(LogReader* log, uint64_t index);
 // result is the newest one before.
 Result<TransactionBoundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t until);
 
+// The newest boundary after the record `arrived` whose transaction was committed by `time_us`, or
+// else the last one up to that record. The rest is as for FindBoundary.
+Result<TransactionBoundary> LastCommitUpTo(LogReader* log, int64_t time_us, uint64_t arrived,
+                                           const std::string& source);
+
 }  // namespace kembar::history

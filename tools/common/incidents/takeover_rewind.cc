@@ -58,14 +58,10 @@ Result<std::optional<TakeoverRecord>> TakeoverBefore(history::LogReader* log, ui
   return std::optional(takeover_history.takeovers.rbegin()->second);
 }
 
-// `good_files` is the earlier record to which damaged files have gone back; 0: none has.
-uint64_t OldestRestored(const TakeoverRecord& takeover) {
-  return takeover.good_files != 0 ? takeover.good_files : takeover.as_of;
-}
-
-// The files whose last change up to `at` is one that the takeover has gone back over.
+// The files whose last change up to `at` is one that the takeover has gone back over: after
+// `oldest`.
 Result<FileHistories> ReadUndoneFiles(history::LogReader* log, const TakeoverRecord& takeover,
-                                      uint64_t at) {
+                                      uint64_t oldest, uint64_t at) {
   FileHistories files;
   std::set<std::string> renewed;
   history::ListQuery query{
@@ -73,7 +69,7 @@ Result<FileHistories> ReadUndoneFiles(history::LogReader* log, const TakeoverRec
   RETURN_IF_ERROR(log->List(query, [&](const history::Version& one) {
     // `stopped_at` is the last record of the old agents, so a later one is not undone.
     if (one.index > takeover.stopped_at) renewed.insert(one.item);
-    if (one.index > OldestRestored(takeover) && IsOfficeFile(one.item)) files.try_emplace(one.item);
+    if (one.index > oldest && IsOfficeFile(one.item)) files.try_emplace(one.item);
     return Status::Ok();
   }));
   for (const std::string& item : renewed) files.erase(item);
@@ -112,11 +108,10 @@ Result<mapping::Exclusion> ExclusionAt(const TakeoverRewindReader& reader, uint6
   return mapping::Exclusion::Parse(patterns.get<std::vector<std::string>>());
 }
 
-// One of the `versions` must be a content. A row may have chosen another one that was in transit.
-// That is an ordinary change.
-std::optional<LoggedContent> RestoredContent(const TakeoverRecord& takeover,
+// A row may have chosen another version that was in transit. That is an ordinary change.
+std::optional<LoggedContent> RestoredContent(const TakeoverRecord& takeover, const Transit& transit,
                                              const client::Needs& needs, const std::string& item,
-                                             const std::vector<LoggedVersion>& versions) {
+                                             std::vector<LoggedVersion> versions) {
   const auto need = needs.documents.find(item);
   const bool is_needed = need != needs.documents.end();
   if (takeover.good_files != 0) {
@@ -125,9 +120,10 @@ std::optional<LoggedContent> RestoredContent(const TakeoverRecord& takeover,
                           {takeover.good_files, takeover.as_of, !needs.documents.empty()});
     if (good) return good->content;
   }
+  transit.DropExcluded(&versions);
   const LoggedContents contents = ContentsOf(versions);
-  const LoggedContent& chosen = *ChooseVersion(contents, {}, {.as_of = takeover.as_of});
-  if (is_needed || LivesAt(chosen, versions, takeover.as_of)) return chosen;
+  const LoggedContent* const chosen = ChooseVersion(contents, {}, {.as_of = transit.as_of});
+  if (chosen != nullptr && (is_needed || LivesAt(*chosen, versions, transit.as_of))) return *chosen;
   return std::nullopt;
 }
 
@@ -136,11 +132,17 @@ Result<TakeoverRewind> ReadGoingBack(const TakeoverRewindReader& reader,
   TakeoverRewind back{.order = {order.index, order.time_us}};
   if (!IsOrderOfTakeover(order)) return back;
   ASSIGN_OR_RETURN(const auto takeover, TakeoverBefore(reader.log, order.index));
-  if (!takeover || OldestRestored(*takeover) >= takeover->stopped_at) return back;
-  ASSIGN_OR_RETURN(const FileHistories undone, ReadUndoneFiles(reader.log, *takeover, at));
-  if (undone.empty()) return back;
+  if (!takeover) return back;
   const uint64_t as_of = takeover->as_of;
-  ASSIGN_OR_RETURN(back.as_of, reader.point_of(OldestRestored(*takeover)));
+  ASSIGN_OR_RETURN(const Transit transit,
+                   FindTransit(reader.log, as_of, false, takeover->target_us));
+  // `good_files` is the earlier record to which damaged files have gone back; 0: none has.
+  const uint64_t oldest =
+      takeover->good_files != 0 ? takeover->good_files : std::min(as_of, transit.arrived);
+  if (oldest >= takeover->stopped_at) return back;
+  ASSIGN_OR_RETURN(const FileHistories undone, ReadUndoneFiles(reader.log, *takeover, oldest, at));
+  if (undone.empty()) return back;
+  ASSIGN_OR_RETURN(back.as_of, reader.point_of(oldest));
   back.stopped_at = takeover->stopped_at;
   const auto rows = takeover->all_rows ? client::AllRows() : std::vector<std::string>();
   ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfTakeover(reader.log, as_of, rows));
@@ -153,7 +155,8 @@ Result<TakeoverRewind> ReadGoingBack(const TakeoverRewindReader& reader,
     };
     if (contents.empty() || is_foreign(contents.front())) continue;
     const LoggedContent& newest = contents.front();
-    const std::optional<LoggedContent> chosen = RestoredContent(*takeover, needs, item, versions);
+    const std::optional<LoggedContent> chosen =
+        RestoredContent(*takeover, transit, needs, item, versions);
     const bool logged = LivesAt(newest, versions, at);
     const bool restored = chosen && !erased.contains(chosen->index);
     if (logged == restored && (!logged || newest.document.sha256 == chosen->document.sha256))

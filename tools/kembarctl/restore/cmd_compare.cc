@@ -194,7 +194,8 @@ Result<restore::DocumentSnapshot> DocumentsToCompare(Context* context, const std
                                                        : Result<uint64_t>(uint64_t{0}));
   ASSIGN_OR_RETURN(restore::DocumentSnapshot found,
                    restore::ListFilesOfPlan(context->handle, as_of, packages,
-                                            context->restore_target.IsLastGood(), good_files));
+                                            context->restore_target.IsLastGood(), good_files,
+                                            context->restore_target.point.time_us()));
   const restore::ReferencedDocuments& referenced = found.referenced;
   if (const size_t in_vain = referenced.dangling.size() + referenced.differing.size();
       in_vain > 0) {

@@ -56,21 +56,16 @@ struct FittingDocuments {
   std::string command;
 };
 
-FittingDocuments FindFittingDocuments(Context* context, history::LogReader* log,
-                                      const v1::AsOf& as_of,
-                                      const history::TransactionBoundary& boundary) {
-  Result<uint64_t> index = restore::IndexOfDocuments(log, as_of, boundary);
-  if (!index.ok()) {  // the database is restored already, so the command must not fail
-    Note(Msg("warning: the documents cannot be listed: {}", {index.status().what()}));
-    index = boundary.index;
-  }
-  std::string arguments = "restore documents --to DIR";
+// For a time, the record of the rows may come after files that were written later. So the command
+// repeats the time, and a script gets the last record that had `arrived` by then.
+FittingDocuments FindFittingDocuments(Context* context, uint64_t arrived) {
   const restore::RestoreTarget& target = context->restore_target;
-  if (*index != 0 || target.kind == restore::RestoreTarget::Kind::kNewestState ||
-      target.IsLastGoodFiles())
-    arguments += " --as-of " + (*index != 0 ? std::to_string(*index) : target.text);
+  const bool by_record = arrived != 0 && target.kind != restore::RestoreTarget::Kind::kTime;
+  std::string arguments = "restore documents --to DIR";
+  if (target.IsGiven())
+    arguments += " --as-of " + (by_record ? std::to_string(arrived) : ShellWord(target.text));
   if (!context->selected.at.empty()) arguments += " --at " + ShellWord(context->selected.at);
-  return {*index, CommandForLog(*context, arguments)};
+  return {arrived, CommandForLog(*context, arguments)};
 }
 
 struct DatabaseRestore {
@@ -145,6 +140,9 @@ Result<DatabaseRestore> RestoreDatabase(Context* context, const TargetOptions& o
   const restore::DatabaseCopy& copy = *plan.database;
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
+  const int64_t time_us = context->restore_target.point.time_us();
+  ASSIGN_OR_RETURN(const uint64_t arrived, time_us == 0 ? Result<uint64_t>(as_of.index())
+                                                        : log->IndexAt(time_us, kNewestRecord));
   RETURN_IF_ERROR(CheckLeftOutPath(options.left_out));
   LeftOut left_out(options.left_out, options.trust_schema, options.strict);
   const restore::RestoreOptions rules{.dsn = options.dsn,
@@ -161,8 +159,7 @@ Result<DatabaseRestore> RestoreDatabase(Context* context, const TargetOptions& o
   DatabaseRestore done{std::move(plan), restored, SecondsSince(start_ns), left_out.Finish()};
   NoteText(done.Warnings());
   done.reported = ReportLosses(done.plan, target);
-  done.documents =
-      FindFittingDocuments(context, log.get(), as_of, done.plan.database->captured.boundary);
+  done.documents = FindFittingDocuments(context, arrived);
   return done;
 }
 

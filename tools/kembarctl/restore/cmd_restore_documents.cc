@@ -186,8 +186,9 @@ std::vector<files::DocumentTrouble> WarnOfInexact(const std::vector<files::Place
 Result<PlanRequest> RequestOfDocuments(Context* context, const RestoreDocumentsOptions& options) {
   ASSIGN_OR_RETURN(PlanRequest request, RequestOfRestore(context, {.rows = false}));
   if (!options.paths.empty()) {
-    request.scope.pick = [context, &options, as_of = request.as_of](const RestorePlan&) {
-      return restore::ListDocumentsAtPaths(context->handle, options.paths, options.dir, as_of);
+    request.scope.pick = [context, &options, as_of = request.as_of](const RestorePlan& plan) {
+      return restore::ListDocumentsAtPaths(context->handle, options.paths, options.dir, as_of,
+                                           plan.transit);
     };
   }
   return request;

@@ -339,17 +339,22 @@ TakeoverAgenda MakeAgenda(const TakeoverFacts& facts, const restore::Losses& los
 // Kembar cannot see whether SPSE's start script gives Java a zone, or which zone is the right one.
 Msg ZoneWarning(const ZoneFacts& zones) {
   const std::string& there = zones.office.empty() ? zones.database : zones.office;
-  if (there.empty() || there == zones.here) return {};
+  const bool java_differs = !zones.java.empty() && zones.java != there;
+  if (there.empty() || (there == zones.here && !java_differs)) return {};
   const Msg difference =
-      zones.office.empty()
+      there == zones.here
+          ? Msg("Java takes the time zone {} from /etc/timezone, but the office's is {}.",
+                {zones.java, there})
+      : zones.office.empty()
           ? Msg("This server's time zone is {}, but the office's database has {}.",
                 {zones.here, there})
           : Msg("This server's time zone is {}, but the office's is {}.", {zones.here, there});
-  const std::string name = TimezoneOfZone(there);
-  const Msg remedy = Msg("To keep them in {}, run this before you start SPSE:", {there}) +
-                     "\n  timedatectl set-timezone " + (name.empty() ? "ZONE" : name);
+  const std::string name = TimezoneOfZone(there).empty() ? "ZONE" : TimezoneOfZone(there);
+  Msg remedy = Msg("To keep them in {}, run this as root before you start SPSE:", {there});
+  if (there != zones.here) remedy += Msg::Plain("\n  timedatectl set-timezone " + name);
+  if (java_differs) remedy += Msg::Plain("\n  echo " + name + " >/etc/timezone");
   const Msg effect =
-      zones.was_office
+      zones.was_office && there != zones.here
           ? Msg("It was {} earlier, so decide in which of the two SPSE's deadlines are meant.",
                 {zones.here})
           : Msg("SPSE normally follows its server's zone, so all deadlines would shift.");

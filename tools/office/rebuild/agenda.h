@@ -36,6 +36,10 @@ struct ZoneFacts {
   std::string office = {};    // of SPSE's last server; empty: an older agent has not recorded it
   std::string database = {};  // of the setting `timezone`
   bool was_office = false;    // SPSE has also run in this server's zone
+  // Of /etc/timezone, which Java before 17.0.18 prefers, and which timedatectl leaves alone on
+  // Debian 12. A zone that is neither Indonesian nor `here` keeps its name. Empty: it does not
+  // count.
+  std::string java = {};
 };
 
 struct DatabaseFacts {

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 
 #include "node/service/files.h"
@@ -13,6 +14,7 @@
 #include "node/service/language.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
+#include "replicator/schema/office_zone.h"
 #include "tools/common/mapping/mapping.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/office/site/certificates.h"
@@ -144,6 +146,16 @@ Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, common::
   RETURN_IF_ERROR(WriteAndKeep(path, common::AgentFileText("takeover", agent), secret));
 
   return remarks;
+}
+
+// Java takes its zone from TZ, or else from /etc/timezone, or else from /etc/localtime.
+std::string ZoneOfJavasFile(const std::string& here) {
+  const Result<std::string> file = ReadFile("/etc/timezone");
+  const std::string name = file.ok() ? file->substr(0, file->find_first_of(" \r\n")) : "";
+  if (name.empty() || std::getenv("TZ") != nullptr) return {};
+  if (const std::string zone = ZoneOfTimezone(name); !zone.empty()) return zone;
+  const auto its = ReadFile("/usr/share/zoneinfo/" + name), own = ReadFile("/etc/localtime");
+  return its.ok() && own.ok() && *its != *own ? name : here;
 }
 
 }  // namespace kembar::office

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // local_files.h — the files of this server that a takeover reads and writes: the
-// agent's configuration and certificate. Every path comes from here or from the
-// command line, and none from the log.
+// agent's configuration and certificate, and Java's time zone. Every path comes from here or from
+// the command line, and none from the log.
 //
 // Thread-safety: none.
 #pragma once
@@ -51,5 +51,8 @@ Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const Local
 // Writes agent.toml and the mappings, and keeps the earlier ones beside them. Returns a remark for
 // each part that the agent would refuse, and that was left out.
 Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, common::NewAgent agent);
+
+// Returns ZoneFacts::java for this server, whose own zone is `here`.
+std::string ZoneOfJavasFile(const std::string& here);
 
 }  // namespace kembar::office

@@ -124,6 +124,7 @@ Status InspectContents(const common::TakeoverOptions& options, Preflight* prefli
   DatabaseFacts* const facts = &*preflight->facts.database;
   restore::TargetFacts& target = preflight->target;
   target.version = facts->version;
+  target.awaits_schema = true;
   if (!options.trust_schema)
     target.to_trust_schema =
         common::TakeoverCommand(options.rehearse ? preflight->facts.again : preflight->facts.real) +
@@ -219,7 +220,8 @@ ZoneFacts InspectZones(const restore::DatabaseCopy& copy) {
   return {.here = here,
           .office = copy.office.zone,
           .database = setting == copy.office.settings.end() ? "" : ZoneOfTimezone(setting->second),
-          .was_office = IsIndonesianZone(here) && copy.zones.contains(here)};
+          .was_office = IsIndonesianZone(here) && copy.zones.contains(here),
+          .java = ZoneOfJavasFile(here)};
 }
 
 Status PreflightDatabase(history::LogReader* log, const TakeoverSetting& setting, bool resumed,

@@ -127,7 +127,7 @@ Status TakeoverAttempt::DoStep(TakeoverAction action, TakeoverOutcome* outcome) 
     case kChooseSetAsideName: return steps_->ChooseSetAsideName();
     case kConfigure: return steps_->Configure(outcome);
     case kMoveSources: return steps_->MoveSources();
-    case kStartAgent: return steps_->StartAgent();
+    case kStartAgent: FindReturnedSites(); return steps_->StartAgent();
     default: CHECK(action == kTrustSchema); return steps_->TrustSchema();
   }
 }
@@ -314,7 +314,19 @@ Status TakeoverAttempt::Refusal() const {
           Msg("see kembarctl status, and then type the same command again")};
 }
 
-TakeoverResult TakeoverAttempt::End() const {
+// A restore takes much longer than the watch before the switch, so a lost site may be back by now.
+void TakeoverAttempt::FindReturnedSites() {
+  const client::NodeView here = handle_.cluster()->Ask(journal_.site);
+  const v1::LogStatus* const log = here.Log(handle_.log());
+  if (!journal_.site_lost || journal_.rebuilds || log == nullptr) return;
+  for (const v1::PeerStatus& peer : log->peers()) {
+    if (peer.connected() && (peer.name() == journal_.from || absent_.contains(peer.name())))
+      journal_.returned.insert(peer.name());
+  }
+}
+
+TakeoverResult TakeoverAttempt::End() {
+  FindReturnedSites();
   const TakeoverHistory late = LateAtSite(handle_, journal_.site);
   std::vector<std::string> named =
       PackagesOfOutcome(journal_.recovery, journal_.losses, journal_.repairs);

@@ -44,7 +44,7 @@ class TakeoverAttempt {
   Status Refusal() const;  // if the course fails although no action has
   Result<TakeoverResult> KeepRunning();
   Result<TakeoverResult> EndAgain();
-  TakeoverResult End() const;
+  TakeoverResult End();
 
  private:
   const common::TakeoverOptions& options() const { return setting_.options; }
@@ -90,6 +90,7 @@ class TakeoverAttempt {
   Status ResumeOldSources() const;
   Status ResumeOwnSources() const;
   void NameLivePlaces();
+  void FindReturnedSites();
 
   TakeoverCommandState* const command_;
   const CourseFacts* const facts_;
@@ -105,6 +106,7 @@ class TakeoverAttempt {
   Msg choices_;            // what the choices of an open incident leave out
   PlannedSwitch switch_;
   std::set<std::string> lost_;  // the sources that an earlier failover has left behind
+  std::set<std::string> absent_;  // the sites that this or an earlier command leaves out
   std::vector<BlockedSource> blocked_;
   restore::Losses given_up_;            // those of them that are not waited for
   std::set<std::string> stopped_;       // the sources whose agents this attempt has told to stop

@@ -42,7 +42,10 @@ Status TakeoverAttempt::TakeJournal() {
   ASSIGN_OR_RETURN(open_, restore::OpenIncidents(handle_));
   ASSIGN_OR_RETURN(writers_, ReadWriters(handle_));
   const bool finished = found_.progress.phase == TakeoverPhase::kFinished;
-  const bool continues = View().primary == found_.site && IsCurrent(found_, writers_);
+  const common::LogView view = View();
+  absent_.insert_range(options().without);
+  for (const v1::Member& site : view.config.left_out()) absent_.insert(site.name());
+  const bool continues = view.primary == found_.site && IsCurrent(found_, writers_);
   if (!IsAbout(found_) || !(finished ? open_.empty() : continues)) return {};
   // After the move SPSE may work on the result, so another place is no reason to begin again.
   if (found_.progress.phase < TakeoverPhase::kMoved && !KeepsPlaces()) return {};
@@ -76,6 +79,7 @@ Status TakeoverAttempt::RecallRecoveryPoint() {
   if (phase() == TakeoverPhase::kFinished) return {};
   request_.later_is_suspect = journal_.later_is_suspect || journal_.progress.at_gate;
   request_.good_files = journal_.good_files;
+  request_.target_us = journal_.target_us;
   request_.seeks_repairs = journal_.repairs.shortfall.is_null();
   request_.safe_until_us = journal_.safe_until_us;
   // At the gate the old agents may have recorded again, so the saved index may be an earlier state.
@@ -97,6 +101,7 @@ Status TakeoverAttempt::ChooseRecoveryPoint() {
   journal_.newest = !request_.as_of.has_index();
   journal_.later_is_suspect = request_.later_is_suspect;
   journal_.good_files = request_.good_files;
+  journal_.target_us = request_.target_us;
   const common::LogView view = View();
   journal_.log = handle_.log();
   journal_.site = options().to;

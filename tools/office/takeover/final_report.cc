@@ -37,6 +37,19 @@ std::vector<Msg> PasswordTasksOf(const TakeoverJournal& journal) {
   return PasswordTasks(place, journal.logins, journal.logins);
 }
 
+// Two running SPSEs would both accept bids, so these tasks come before all others.
+std::vector<Msg> TasksAtReturnedSites(const TakeoverJournal& journal) {
+  std::vector<Msg> tasks;
+  for (const std::string& site : journal.returned) {
+    tasks.push_back(
+        Msg("Stop SPSE in {}. That site responds now, and what SPSE accepts there does not "
+            "come here. Then type on its SPSE server:",
+            {SiteName(site)}) +
+        "\n  kembarctl source leave");
+  }
+  return tasks;
+}
+
 // What needs more rights, or is not allowed in a log, is only a comment in the file.
 Msg HintForRefused(const TakeoverJournal& journal, common::TakeoverOptions command) {
   const std::string file = ConfigDirOf(command) + "/" + restore::kLeftOutFile;
@@ -56,7 +69,7 @@ Msg HintForRefused(const TakeoverJournal& journal, common::TakeoverOptions comma
 
 Msg RestForPeople(const TakeoverJournal& journal, const PackageLabels& labels, bool has_late,
                   const std::string& config_dir) {
-  std::vector<Msg> tasks;
+  std::vector<Msg> tasks = TasksAtReturnedSites(journal);
   if (!journal.progress.agent_started) {
     tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
                     ShellWord(config_dir + "/agent.toml"));
@@ -212,6 +225,7 @@ Msg WhileAgentCompares(const TakeoverJournal& journal, const std::vector<Msg>& a
     return std::ranges::count(already_shown, one) > 0;
   });
   Msg text = restore::PlanText(remarks, of_server);
+  for (const Msg& task : TasksAtReturnedSites(journal)) text += task + "\n";
   for (const Msg& task : PasswordTasksOf(journal)) text += task + "\n";
   if (AreManyRepairs(journal.repairs) || !journal.repairs.shown) {
     text += RepairsText(journal.repairs, ConfigDirOf(command));

@@ -45,6 +45,7 @@ struct TakeoverJournal {
   bool newest = false;
   bool later_is_suspect = true;  // as in PlanRequest
   uint64_t good_files = 0;       // as in PlanRequest
+  int64_t target_us = 0;         // as in PlanRequest
   int64_t safe_until_us = 0;
   std::string database, dir;
   bool warm_dir = false;
@@ -77,6 +78,8 @@ struct TakeoverJournal {
   std::string place;      // of the server, for the commands of its superuser
   std::string owner_dsn;  // how the owner of the database enters it
   RepairCommands repairs;
+  std::set<std::string>
+      returned;              // the lost sites that are linked again; the file does not keep them
   RecoveryAccount recovery;  // that of the plan; empty if the plan expected to lose no work
 
   // The account of the result, with the losses that are known by now.

@@ -227,6 +227,7 @@ Status TakeoverSteps::RecordTakeover(const std::optional<int64_t>& until_us) con
                         until_us,
                         restore::LossesToRecord(journal_->losses, client::Actor())};
   record.good_files = journal_->good_files;
+  record.target_us = journal_->target_us;
   record.all_rows = record.good_files != 0;
   if (until_us) record.recovery = journal_->Account();
   return handle_.Put(kNoPackage, record.Item(), record.Encode()).status();

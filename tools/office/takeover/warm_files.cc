@@ -28,6 +28,7 @@ Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& lo
   }
   std::unordered_set<std::string> paths;
   for (const auto& placed : files.found.referenced.documents) paths.insert(placed.document.path);
+  for (const files::DocumentTrouble& one : files.found.trusted) paths.insert(one.path);
   for (const auto& placed : files.found.documents) {
     const std::string& source = placed.document.source;
     const bool is_other = !source.empty() && source != files.sources.front();

@@ -6,6 +6,7 @@
 
 #include "replicator/log/record.h"
 #include "tools/common/client/erased_contents.h"
+#include "tools/common/files/suspects.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/target/folder.h"
 #include "tools/restore/repair/deletion.h"
@@ -249,6 +250,7 @@ FileOfRow* UndoFiles::FileAt(const std::string& item, const ItemVersions& versio
   }
   file.path = best->placed.document.path;
   file.own = std::move(best->placed);
+  file.stated = lead.stated;
   return &file;
 }
 
@@ -367,7 +369,7 @@ FilesReport UndoFiles::Report() const {
   return report;
 }
 
-Status UndoFiles::Stage(const std::vector<files::PlacedDocument>& wanted) {
+Status UndoFiles::Stage(std::vector<files::PlacedDocument> wanted) {
   ASSIGN_OR_RETURN(const auto node, handle_.Reader());
   // The log forgets the owner of a file with that file.
   uint64_t before = UINT64_MAX;
@@ -377,6 +379,12 @@ Status UndoFiles::Stage(const std::vector<files::PlacedDocument>& wanted) {
   ASSIGN_OR_RETURN(
       ownership_.places,
       files::ListPlaces(&reader, before < UINT64_MAX - 1 ? history::AtIndex(before) : v1::AsOf()));
+  ASSIGN_OR_RETURN(const auto suspects, files::SuspectContents::Read(&reader));
+  for (files::PlacedDocument& one : wanted) {
+    const FileOfRow& file = *chosen_.at(one.document.path);
+    ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(&reader, {file.stated}, &one));
+    if (taken) handle_.audience()->Note(Msg("Note: {}", {restore::TrustedMsg({file.path})}));
+  }
   client::Fetcher fetcher(handle_.log(), restore::NodesOf(handle_, {.node = node}));
   std::vector<files::DocumentTrouble> missing;
   RETURN_IF_ERROR(staged_.emplace(**tree_, ownership_)

@@ -50,6 +50,7 @@ struct FileOfRow {
   // `logged` is what the log suggests, and `state` what counts after a look into the folder.
   State logged = State::kUnchecked, state = State::kUnchecked;
   std::optional<files::FileFacts> seen = {};  // of the file that `state` is about
+  StatedFile stated = {};                     // by the row
 };
 
 struct RowWithFiles {
@@ -112,7 +113,7 @@ class UndoFiles {
   FileOfRow* FileAt(const std::string& item, const restore::ItemVersions& versions,
                     const Lead& lead, const RowOrigin& origin);
   void InspectFile(FileOfRow* file) const;
-  Status Stage(const std::vector<files::PlacedDocument>& wanted);
+  Status Stage(std::vector<files::PlacedDocument> wanted);
   FilesReport Report() const;
 
   const client::LogHandle& handle_;

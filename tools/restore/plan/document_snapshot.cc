@@ -12,10 +12,32 @@
 #include "replicator/schema/erasure_order.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/client/ignored.h"
+#include "tools/common/files/suspects.h"
+#include "tools/restore/plan/loss.h"
 
 namespace kembar::restore {
 
 namespace {
+
+// Gives each file that the log has changed since the target time the version that it had then.
+Status TakeVersionsAtTime(history::LogReader* history, const std::vector<std::string>& packages,
+                          const Transit& transit, DocumentSnapshot* found) {
+  if (transit.arrived >= transit.as_of) return {};
+  ASSIGN_OR_RETURN(auto changed, FilesChangedAfter(history, transit.arrived, transit.as_of));
+  std::erase_if(found->documents, [&changed](const files::PlacedDocument& one) {
+    return changed.contains(DocumentItem(EncodePath(one.document.path)));
+  });
+  for (auto& [item, versions] : changed) {
+    found->good.judged.insert(ParseItem(item).key);
+    transit.DropExcluded(&versions);
+    const LoggedContents contents = ContentsOf(versions);
+    const LoggedContent* const then = ChooseVersion(contents, {}, transit);
+    if (then != nullptr && LivesAt(*then, versions, transit.as_of) &&
+        (packages.empty() || std::ranges::contains(packages, then->package)))
+      found->documents.push_back(PlacedOf(*then));
+  }
+  return {};
+}
 
 // Rows and files reach the log independently, so at one record a row may name a file that is not
 // there yet, or has another content. For each such file this chooses the version that fits the row,
@@ -40,11 +62,13 @@ Status FollowRows(history::LogReader* history, client::Needs needs, const Transi
   for (const auto& need : needs.documents) items.insert(need.first);
   ASSIGN_OR_RETURN(VersionsByItem versions, VersionsOfFiles(history, items));
   for (const auto& [item, need] : needs.documents) {
+    const bool has_newer = transit.DropExcluded(&versions[item]);
+    if (has_newer) found->good.judged.insert(ParseItem(item).key);
     const LoggedContents contents = ContentsOf(versions[item]);
     const LoggedContent* const chosen = ChooseVersion(contents, need.stated, transit);
     if (chosen == nullptr) {
       referenced.dangling.push_back(
-          {need.package, files::PathOfItem(item), Msg("the log never had it")});
+          {need.package, files::PathOfItem(item), WhyNoVersion(has_newer)});
       referenced.stated_of_dangling[files::PathOfItem(item)] = need.stated;
       continue;
     }
@@ -104,6 +128,16 @@ Result<VersionsByItem> VersionsOfFiles(history::LogReader* history,
   return versions;
 }
 
+Result<VersionsByItem> FilesChangedAfter(history::LogReader* history, uint64_t after,
+                                         uint64_t as_of) {
+  std::set<std::string> items;
+  RETURN_IF_ERROR(history->Versions({"", kDocumentPrefix, as_of}, [&](const LoggedVersion& one) {
+    if (one.index > after && !files::IsOwnFile(files::PathOfItem(one.item))) items.insert(one.item);
+    return true;
+  }));
+  return VersionsOfFiles(history, items);
+}
+
 Result<client::Needs> NeedsOfRestoredRows(history::LogReader* history,
                                           const std::vector<std::string>& packages,
                                           const DocumentSnapshot& found) {
@@ -144,7 +178,7 @@ Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
                                               const std::vector<std::string>& packages,
                                               const v1::AsOf& as_of, const Transit& transit) {
   DocumentSnapshot found{.as_of = as_of};
-  ASSIGN_OR_RETURN(found.end_before_cut, EndBeforeCut(history, transit.as_of));
+  ASSIGN_OR_RETURN(found.end_before_cut, EndBeforeCut(history, RecordOf(as_of)));
   // The node searches for one answer while this program decodes the other.
   auto needed = std::async(std::launch::async, [history, &packages, snapshot = found] {
     return NeedsOfRestoredRows(history, packages, snapshot);
@@ -152,8 +186,34 @@ Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
   ASSIGN_OR_RETURN(found.documents,
                    files::ListDocuments(history, as_of, {packages}, &found.unreadable));
   ASSIGN_OR_RETURN(client::Needs needs, needed.get());
+  RETURN_IF_ERROR(TakeVersionsAtTime(history, packages, transit, &found));
   RETURN_IF_ERROR(FollowRows(history, std::move(needs), transit, &found));
   return found;
+}
+
+Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::string>& packages,
+                           DocumentSnapshot* found) {
+  ASSIGN_OR_RETURN(const auto suspects, files::SuspectContents::Read(history));
+  const auto is_suspect = [&suspects](const auto& one) { return suspects.Has(one.document); };
+  if (std::ranges::none_of(found->documents, is_suspect)) return {};
+  ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(history, packages, *found));
+  for (files::PlacedDocument& placed : found->documents) {
+    if (!is_suspect(placed)) continue;
+    const std::string path = placed.document.path;
+    const std::vector<StatedFile>& stated = needs.documents[DocumentItem(EncodePath(path))].stated;
+    ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(history, stated, &placed));
+    if (!taken) continue;
+    found->trusted.push_back({placed.package, path, {}});
+    found->good.judged.insert(common::JsonPath(path));
+    if (MismatchOf(placed.document, stated) == Flaw::kNone)
+      std::erase_if(found->referenced.differing, [&](const auto& one) { return one.path == path; });
+  }
+  return {};
+}
+
+Msg TrustedMsg(const std::set<std::string>& paths) {
+  return Msg("the disk may have damaged these files, so their last trusted versions come back: {}",
+             {AbbreviatedList(paths)});
 }
 
 // Conservative cache invalidation: only a new canary is applied to the list. Any other record that
@@ -186,18 +246,6 @@ bool RollSnapshotForward(const v1::Record& record, DocumentSnapshot* found) {
 
 client::Nodes NodesOf(const client::LogHandle& handle, const DocumentSnapshot& found) {
   return handle.cluster()->Holders(handle.log(), found.node);
-}
-
-Result<uint64_t> IndexOfDocuments(history::LogReader* log, const v1::AsOf& as_of,
-                                  const history::TransactionBoundary& boundary) {
-  if (as_of.at_case() == v1::AsOf::AT_NOT_SET) return uint64_t{0};
-  uint64_t index = boundary.index;
-  const history::ListQuery query{.item_prefix = kDocumentPrefix, .as_of = as_of};
-  RETURN_IF_ERROR(log->List(query, [&index](const history::Version& version) {
-    index = std::max(index, version.index);
-    return Status::Ok();
-  }));
-  return index;
 }
 
 }  // namespace kembar::restore

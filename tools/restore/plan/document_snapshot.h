@@ -30,6 +30,10 @@ common::Json ErasedDocumentsJson(const std::vector<ErasedDocument>& erased);
 // Returns a list of {package, path, why}.
 common::Json FileProblemsJson(const std::vector<files::DocumentTrouble>& problems);
 
+inline uint64_t RecordOf(const v1::AsOf& as_of) {
+  return as_of.has_index() ? as_of.index() : kNewestRecord;
+}
+
 inline files::PlacedDocument PlacedOf(const LoggedContent& content) {
   return {content.package, content.index, content.document, content.time_us};
 }
@@ -57,7 +61,9 @@ struct ReferencedDocuments {
 // What `--as-of last-good-files` has made of the newest files (good_files.h). Paths are encoded.
 struct GoodFiles {
   uint64_t last_good = 0;             // 0: it was not asked for
-  std::set<std::string> judged = {};  // all that have changed after that record
+  // All that have changed after that record. The rules for a time and for suspect contents add
+  // their files, because the log's state at the restored record does not describe these either.
+  std::set<std::string> judged = {};
   std::set<std::string> set_back = {}, left_out = {}, unproven = {};
 };
 
@@ -71,6 +77,7 @@ struct DocumentSnapshot {
   // If `as_of` is inside a transaction: the end of the previous one, whose rows are restored.
   std::optional<uint64_t> end_before_cut = {};
   GoodFiles good = {};
+  std::vector<files::DocumentTrouble> trusted = {};  // they have not got their suspect contents
 };
 
 // Returns all versions of these documents, in any order.
@@ -80,6 +87,9 @@ Status ForEachFileVersion(history::LogReader* log, const std::string& prefix,
                           const std::function<void(const LoggedVersion&)>& each);
 Result<VersionsByItem> VersionsOfFiles(history::LogReader* history,
                                        const std::set<std::string>& items);
+// The same for the files of the office that have changed after the record `after`, up to `as_of`.
+Result<VersionsByItem> FilesChangedAfter(history::LogReader* history, uint64_t after,
+                                         uint64_t as_of);
 // If the snapshot cuts a transaction, the rows before it count too, and their sizes and hashes
 // hold.
 Result<client::Needs> NeedsOfRestoredRows(history::LogReader* history,
@@ -89,15 +99,18 @@ Result<client::Needs> NeedsOfRestoredRows(history::LogReader* history,
 Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
                                               const std::vector<std::string>& packages,
                                               const v1::AsOf& as_of, const Transit& transit);
+// The last step of each list: puts trusted versions in the place of suspect ones (suspects.h).
+Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::string>& packages,
+                           DocumentSnapshot* found);
+Msg TrustedMsg(const std::set<std::string>& paths);
+// Why a row's file does not come back. `is_too_new`: Transit has excluded its versions.
+inline Msg WhyNoVersion(bool is_too_new) {
+  return is_too_new ? Msg("it was written after that time") : Msg("the log never had it");
+}
 // Takes the next record of the log into a list of all packages' documents. False: the record may
 // change so much that they must be listed again.
 bool RollSnapshotForward(const v1::Record& record, DocumentSnapshot* found);
 // Returns the node that listed the documents, then all others with the log: any may have a chunk.
 client::Nodes NodesOf(const client::LogHandle& handle, const DocumentSnapshot& found);
-// Returns the --as-of with which the documents fit a database that was restored as of `as_of`, and
-// so up to `boundary`. 0: the newest documents. A file is recorded some seconds after its row, so
-// the boundary itself may be too early.
-Result<uint64_t> IndexOfDocuments(history::LogReader* log, const v1::AsOf& as_of,
-                                  const history::TransactionBoundary& boundary);
 
 }  // namespace kembar::restore

@@ -13,21 +13,6 @@
 namespace kembar::restore {
 namespace {
 
-Result<VersionsByItem> FilesChangedAfter(history::LogReader* history, const GoodFilesRule& rule) {
-  VersionsByItem files;
-  RETURN_IF_ERROR(
-      history->Versions({"", kDocumentPrefix, rule.as_of}, [&](const LoggedVersion& one) {
-        if (one.index > rule.last_good && !files::IsOwnFile(files::PathOfItem(one.item)))
-          files.try_emplace(one.item);
-        return true;
-      }));
-  if (files.empty()) return files;
-  RETURN_IF_ERROR(ForEachFileVersion(history, kDocumentPrefix, [&files](const LoggedVersion& one) {
-    if (const auto file = files.find(one.item); file != files.end()) file->second.push_back(one);
-  }));
-  return files;
-}
-
 // Drops all that the list says of these paths.
 void DropFromList(const std::set<std::string>& encoded, DocumentSnapshot* found) {
   ReferencedDocuments& referenced = found->referenced;
@@ -68,8 +53,8 @@ Status NoteUnrecordedUploads(history::LogReader* history, const client::Needs& n
 Status TakeGoodFiles(history::LogReader* history, const std::vector<std::string>& packages,
                      uint64_t last_good, DocumentSnapshot* found) {
   GoodFiles& good = found->good = {.last_good = last_good};
-  GoodFilesRule rule{last_good, found->as_of.has_index() ? found->as_of.index() : kNewestRecord};
-  ASSIGN_OR_RETURN(VersionsByItem changed, FilesChangedAfter(history, rule));
+  GoodFilesRule rule{last_good, RecordOf(found->as_of)};
+  ASSIGN_OR_RETURN(VersionsByItem changed, FilesChangedAfter(history, last_good, rule.as_of));
   ASSIGN_OR_RETURN(const client::Needs needs,
                    NeedsOfRestoredRows(history, client::AllRows(), *found));
   rule.rows_name_files = !needs.documents.empty();
@@ -109,7 +94,8 @@ Status TakeGoodFiles(history::LogReader* history, const std::vector<std::string>
   return packages.empty() ? NoteUnrecordedUploads(history, needs, found) : Status();
 }
 
-void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall) {
+void CorrectJudgedFiles(const DocumentSnapshot& found, Shortfall* shortfall) {
+  const GoodFiles& good = found.good;
   const auto forget = [&good](auto* list) {
     for (auto& one : std::exchange(*list, {})) {
       const auto is_judged = [&good](const std::string& path) {
@@ -121,6 +107,13 @@ void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall) {
   };
   forget(&shortfall->spoiled);
   forget(&shortfall->incomplete);
+  if (good.last_good != 0) return;  // its own losses name the files
+  for (const auto* list : {&found.referenced.dangling, &found.referenced.differing}) {
+    for (const files::DocumentTrouble& one : *list) {
+      const std::string path = common::JsonPath(one.path);
+      if (good.judged.contains(path)) shortfall->incomplete.push_back({one.package, {path}});
+    }
+  }
 }
 
 Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows) {

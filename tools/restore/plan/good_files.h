@@ -17,8 +17,9 @@ namespace kembar::restore {
 // after the record `last_good` gets the version that good_version.h chooses.
 Status TakeGoodFiles(history::LogReader* history, const std::vector<std::string>& packages,
                      uint64_t last_good, DocumentSnapshot* found);
-// No command after the restore is needed for these files, and none may bring their damage back.
-void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall);
+// The shortfall describes the log's record, but the plan has chosen the `judged` files itself. No
+// command after the restore is needed for them, and none may bring their damage back.
+void CorrectJudgedFiles(const DocumentSnapshot& found, Shortfall* shortfall);
 // `with_rows`: the rows are restored too.
 Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows);
 

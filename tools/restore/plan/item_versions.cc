@@ -57,11 +57,9 @@ uint64_t LastOwnVersion(const ItemVersions& versions, uint64_t held) {
 std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
                                              const std::vector<StatedFile>& stated, Transit transit,
                                              const HeldUntil& held) {
-  std::vector<LoggedVersion> history;
-  history.reserve(versions.size());
-  for (const history::Version& one : versions)
-    history.push_back({one.package, one.item, one.index, one.time_us, one.deleted, one.payload});
-  const LoggedContents contents = ContentsOf(std::move(history));
+  ItemVersions in_time = versions;
+  transit.DropExcluded(&in_time);
+  const LoggedContents contents = ContentsOf(std::move(in_time));
   const uint64_t last = LastOwnVersion(versions, held.index);
   // A file may be recorded after `held` although it was written before. It is still the package's
   // own if its mtime says so, and the path was not given to another file in between.
@@ -80,7 +78,7 @@ std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
   // A row that states neither size nor hash fits any content, and so proves nothing.
   const bool proven =
       mismatch == Flaw::kNone && std::ranges::count(stated, StatedFile()) < std::ssize(stated);
-  const LoggedContent& newest = contents.front();
+  const LoggedContent newest = ContentsOf(versions).front();
   return ChosenDocument{
       PlacedOf(*chosen), !is_own(*chosen) && !proven,
       newest.index > held.index && newest.document.sha256 != chosen->document.sha256,

@@ -39,12 +39,14 @@ Loss LossOfAlarm(LossKind kind, Alarm alarm) {
           UncountedOf(source)};
 }
 
+// Counts the rows after the record `index`, and the files after `files_index`, which is no later.
 Result<LossCost> CountLaterRecords(LogHistory* history, const RestoreScope& scope, uint64_t index,
-                                   uint64_t last, const std::set<uint64_t>& taken) {
+                                   uint64_t files_index, uint64_t last,
+                                   const std::set<uint64_t>& taken) {
   LossCost cost;
   const auto count = [&](const LoggedVersion& one) {
-    if (one.index <= index || one.deleted || taken.contains(one.index) ||
-        IsOtherData(one.package, one.item))
+    if (one.index <= (IsDocument(one.item) ? files_index : index) || one.deleted ||
+        taken.contains(one.index) || IsOtherData(one.package, one.item))
       return true;
     const ItemName name = ParseItem(one.item);
     const bool is_file = IsDocument(one.item);
@@ -55,9 +57,9 @@ Result<LossCost> CountLaterRecords(LogHistory* history, const RestoreScope& scop
   };
   // A few records are read faster than the names of all rows.
   constexpr uint64_t kFewRecords = 20'000;
-  if (!scope.IsPart() && last - index <= std::min(kFewRecords, index / 4)) {
+  if (!scope.IsPart() && last - files_index <= std::min(kFewRecords, index / 4)) {
     std::map<std::pair<std::string, std::string>, LoggedVersion> newest;
-    RETURN_IF_ERROR(history->Records(index, last, [&](const LoggedVersion& one) {
+    RETURN_IF_ERROR(history->Records(files_index, last, [&](const LoggedVersion& one) {
       if (IsDocument(one.item) ? scope.files : scope.rows && one.item.starts_with(kRowPrefix))
         newest[{one.package, one.item}] = {one.package, one.item, one.index, 0, one.deleted};
       return true;
@@ -137,6 +139,7 @@ class LossFinder {
  private:
   void Add(Loss loss) { plan_->losses.push_back(std::move(loss)); }
   uint64_t last() const { return std::max(request_.last, plan_->index); }
+  uint64_t FilesIndex() const { return std::min(plan_->index, plan_->transit.arrived); }
   bool IsEarlier() const { return request_.as_of.has_index(); }
 
   // Whether the restore has data of this source. `request_.sources` maps each one to "is retired".
@@ -404,15 +407,15 @@ class LossFinder {
   std::set<uint64_t> LaterFilesTaken() const {
     std::set<uint64_t> taken;
     for (const files::PlacedDocument& placed : found_.documents) {
-      if (placed.index > plan_->index) taken.insert(placed.index);
+      if (placed.index > FilesIndex()) taken.insert(placed.index);
     }
     return taken;
   }
 
   Status FindLaterWork() {
     if (!IsEarlier() || (scope_.pick && scope_.packages.empty())) return {};
-    ASSIGN_OR_RETURN(LossCost cost,
-                     CountLaterRecords(history_, scope_, plan_->index, last(), LaterFilesTaken()));
+    ASSIGN_OR_RETURN(LossCost cost, CountLaterRecords(history_, scope_, plan_->index, FilesIndex(),
+                                                      last(), LaterFilesTaken()));
     plan_->files.newer = *cost.files;
     ASSIGN_OR_RETURN(cost, WithUnrecorded(history_, scope_, last(), cost));
     if (CostMsg(cost).empty()) return {};
@@ -481,7 +484,7 @@ class LossFinder {
                                                        *lacking, request_.later_is_suspect},
                                                       captures_)
                                       : Shortfall{.unknown = lacking.status().what()};
-    ForgetJudgedFiles(found_.good, &searched);
+    CorrectJudgedFiles(found_, &searched);
     Shortfall& own = plan_->shortfall;
     own.spoiled = std::move(searched.spoiled);
     own.incomplete = std::move(searched.incomplete);
@@ -500,7 +503,7 @@ class LossFinder {
 
   void AddFiles() {
     std::map<std::string, NamedFiles> erased;  // by order
-    NamedFiles missing, differing, set_back, spoiled;
+    NamedFiles missing, differing, set_back, trusted, spoiled;
     for (const ErasedDocument& one : found_.erased) {
       const std::string path = common::JsonPath(one.placed.document.path);
       plan_->shortfall.erased.push_back({one.placed.package, path, one.order});
@@ -514,6 +517,11 @@ class LossFinder {
       differing.Add(one.package, common::JsonPath(one.path), found_.referenced);
     for (const auto& one : found_.referenced.set_back)
       set_back.Add(one.package, common::JsonPath(one.path), found_.referenced);
+    for (const auto& one : found_.trusted)
+      trusted.Add(one.package, common::JsonPath(one.path), found_.referenced);
+    trusted.cost.files = 0;  // none of them is lost
+    if (!trusted.paths.empty())
+      Add({LossKind::kPassedOver, TrustedMsg(trusted.paths), trusted.paths, trusted.cost});
     for (const LackedFiles& one : plan_->shortfall.incomplete) {
       for (const std::string& path : one.files) {
         if (!differing.paths.contains(path)) missing.Add(one.package, path, found_.referenced);
@@ -582,7 +590,7 @@ Status FindLosses(history::LogReader* history, const PlanRequest& request, Resto
 
 Result<LossCost> CostOfGoingBack(history::LogReader* history, const RestoreScope& scope,
                                  uint64_t index, uint64_t last) {
-  ASSIGN_OR_RETURN(LossCost cost, CountLaterRecords(history, scope, index, last, {}));
+  ASSIGN_OR_RETURN(LossCost cost, CountLaterRecords(history, scope, index, index, last, {}));
   return WithUnrecorded(history, scope, last, std::move(cost));
 }
 

@@ -100,11 +100,13 @@ bool StopsCommand(const Loss& loss, RestoreKind command, bool accept_loss) {
 
 enum class LossHeading : uint8_t { kLost, kOnItsWay, kToCheck };
 
-LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
+LossHeading HeadingOfLoss(const Loss& loss, bool more_may_come) {
   using enum LossKind;
+  const LossKind kind = loss.kind;
   if (CanBeRepairedLater(kind) || kind == kLocale || kind == kFormerServer || kind == kNotValid ||
       kind == kLowSequence || kind == kUnusable || kind == kFilesLeftOut || kind == kFilesSetBack ||
-      kind == kUnprovenFiles || kind == kUncheckedRows)
+      kind == kUnprovenFiles || kind == kUncheckedRows ||
+      (kind == kPassedOver && loss.cost.files == 0U))
     return LossHeading::kToCheck;
   const bool is_half =
       kind == kMissingFiles || kind == kMismatch || kind == kPassedOver || kind == kSpoiled;
@@ -249,7 +251,7 @@ Msg LossesText(const Losses& losses, bool more_may_come, bool all_commands) {
   for (const auto& [heading, title] : kHeadings) {
     Msg lines;
     for (const Loss& loss : losses) {
-      if (HeadingOfLoss(loss.kind, more_may_come) != heading) continue;
+      if (HeadingOfLoss(loss, more_may_come) != heading) continue;
       const Status error = LossError(WithDisplayNames(loss));
       Msg item = WithFullStop(Capitalised(error.what()));
       if (!error.advice().empty()) item += "\n" + Msg("hint: {}", {error.advice()});
@@ -263,7 +265,7 @@ Msg LossesText(const Losses& losses, bool more_may_come, bool all_commands) {
 Msg LossesAboveText(const Losses& losses) {
   if (losses.empty()) return {};
   const bool lost = std::ranges::any_of(
-      losses, [](const Loss& one) { return HeadingOfLoss(one.kind, false) == LossHeading::kLost; });
+      losses, [](const Loss& one) { return HeadingOfLoss(one, false) == LossHeading::kLost; });
   return (lost ? Msg("Read above what does not come back.")
                : Msg("Read above what you must check.")) +
          "\n";

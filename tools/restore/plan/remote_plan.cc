@@ -47,8 +47,8 @@ Status CheckOfficeExisted(const client::LogHandle& handle, const v1::AsOf& as_of
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   Status rows = history::FindBoundary(log.get(), as_of, "").status();
   if (rows.code() != Code::kNotFound) return rows;
-  ASSIGN_OR_RETURN(const uint64_t files, IndexOfDocuments(log.get(), as_of, {}));
-  return files != 0 ? Status() : rows;
+  ASSIGN_OR_RETURN(const auto documents, files::ListDocuments(log.get(), as_of, {}));
+  return documents.empty() ? rows : Status();
 }
 
 }  // namespace
@@ -93,7 +93,8 @@ Result<PlanRequest> RequestOf(const client::LogHandle& handle, const RestoreTarg
   return RequestAtSite(handle, {.as_of = resolved,
                                 .scope = std::move(scope),
                                 .later_is_suspect = target.IsLastGood() || !open.empty(),
-                                .is_last_good = is_last_good});
+                                .is_last_good = is_last_good,
+                                .target_us = target.point.time_us()});
 }
 
 Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest& request,
@@ -112,15 +113,16 @@ Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest&
 
 Result<DocumentSnapshot> ListFilesOfPlan(const client::LogHandle& handle, const v1::AsOf& as_of,
                                          const std::vector<std::string>& packages,
-                                         bool later_is_suspect, uint64_t good_files) {
+                                         bool later_is_suspect, uint64_t good_files,
+                                         int64_t target_us) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   history::LogReader history(node, handle.log(), SkippingDamage());
-  ASSIGN_OR_RETURN(
-      const Transit transit,
-      FindTransit(&history, as_of.has_index() ? as_of.index() : kNewestRecord, later_is_suspect));
+  ASSIGN_OR_RETURN(const Transit transit,
+                   FindTransit(&history, RecordOf(as_of), later_is_suspect, target_us));
   ASSIGN_OR_RETURN(DocumentSnapshot found,
                    ListDocumentSnapshot(&history, packages, as_of, transit));
   if (good_files != 0) RETURN_IF_ERROR(TakeGoodFiles(&history, packages, good_files, &found));
+  RETURN_IF_ERROR(TakeTrustedVersions(&history, packages, &found));
   RETURN_IF_ERROR(WarnOfUnassigned(node.get(), handle.log(), as_of, packages, handle.audience()));
   return found;
 }

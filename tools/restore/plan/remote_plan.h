@@ -24,6 +24,7 @@ Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest&
 // Only the versions of the files that such a plan has, for a comparison.
 Result<DocumentSnapshot> ListFilesOfPlan(const client::LogHandle& handle, const v1::AsOf& as_of,
                                          const std::vector<std::string>& packages,
-                                         bool later_is_suspect, uint64_t good_files = 0);
+                                         bool later_is_suspect, uint64_t good_files = 0,
+                                         int64_t target_us = 0);
 
 }  // namespace kembar::restore

@@ -101,9 +101,8 @@ Status PlanFiles(history::LogReader* history, const PlanRequest& request,
                  RestorePlan* plan) {
   const RestoreScope& scope = request.scope;
   const v1::AsOf as_of = scope.IsPart() ? request.as_of : history::AtIndex(plan->index);
-  ASSIGN_OR_RETURN(plan->transit,
-                   FindTransit(history, as_of.has_index() ? as_of.index() : kNewestRecord,
-                               request.later_is_suspect));
+  ASSIGN_OR_RETURN(plan->transit, FindTransit(history, RecordOf(as_of), request.later_is_suspect,
+                                              request.target_us));
   if (!listed) {
     ASSIGN_OR_RETURN(
         listed, scope.pick ? scope.pick(*plan)
@@ -113,6 +112,7 @@ Status PlanFiles(history::LogReader* history, const PlanRequest& request,
   if (!scope.pick) found.as_of = as_of;
   if (request.good_files != 0)
     RETURN_IF_ERROR(TakeGoodFiles(history, scope.packages, request.good_files, &found));
+  RETURN_IF_ERROR(TakeTrustedVersions(history, scope.packages, &found));
   // A reused list may have erased documents. They rejoin it, and all are judged by today's orders.
   for (ErasedDocument& one : std::exchange(found.erased, {}))
     found.documents.push_back(std::move(one.placed));

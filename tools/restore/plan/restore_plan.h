@@ -96,6 +96,7 @@ struct PlanRequest {
   bool seeks_repairs = false;     // no further row or file will come, so `shortfall` is judged
   uint64_t good_files = 0;    // damaged files go back to this record (good_files.h); 0: none does
   bool is_last_good = false;  // `as_of` is the last good record of an incident
+  int64_t target_us = 0;      // the time that `as_of` stands for; 0: the target is no time
   // What the site reports about itself.
   uint64_t last = 0;
   int64_t safe_until_us = 0;

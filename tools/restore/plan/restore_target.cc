@@ -10,10 +10,10 @@
 #include "node/service/language.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
+#include "tools/common/history/boundary_search.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/incidents.h"
-#include "tools/restore/plan/late_commits.h"
 
 namespace kembar::restore {
 namespace {
@@ -44,14 +44,18 @@ std::string StandardTime(std::string text, int64_t now_us) {
 }
 
 // The times of records do not tell their order after a clock was wrong. So a time becomes an index
-// here, and no reader compares times.
-Result<v1::AsOf> ResolveTargetTime(const client::LogHandle& handle, int64_t time_us) {
+// here. It is the last record that had arrived by then, unless earlier commits came after it.
+Result<v1::AsOf> ResolveTargetTime(const client::LogHandle& handle, int64_t time_us,
+                                   const std::string& source) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   history::LogReader log(node, handle.log());
   ASSIGN_OR_RETURN(const uint64_t index, log.IndexAt(time_us, kNewestRecord));
-  if (const Status late = CheckNoLateCommits(&log, time_us, index); !late.ok())
-    handle.audience()->Note(Msg("warning: {}", {late.ToMsg()}));
-  return history::AtIndex(index);
+  const auto last = history::LastCommitUpTo(&log, time_us, index, source);
+  // The log had no database then, or this reader may see only some packages.
+  const Code code = last.status().code();
+  if (code == Code::kNotFound || code == Code::kDenied) return history::AtIndex(index);
+  RETURN_IF_ERROR(last.status());
+  return history::AtIndex(std::max(index, last->index));
 }
 
 Result<v1::AsOf> FindLastGoodPoint(const client::LogHandle& handle) {
@@ -135,7 +139,8 @@ Result<v1::AsOf> ResolveRestoreTarget(const client::LogHandle& handle, const Res
     case RestoreTarget::Kind::kNotGiven:
     case RestoreTarget::Kind::kNewestState:
     case RestoreTarget::Kind::kIndex: return target.point;
-    case RestoreTarget::Kind::kTime: return ResolveTargetTime(handle, target.point.time_us());
+    case RestoreTarget::Kind::kTime:
+      return ResolveTargetTime(handle, target.point.time_us(), source);
     case RestoreTarget::Kind::kCut: return FindNewestCompleteCut(handle, source);
     case RestoreTarget::Kind::kLastGoodState: return FindLastGoodPoint(handle);
     case RestoreTarget::Kind::kGoodFiles:

@@ -146,14 +146,25 @@ void FitFolder(const TargetFacts& target, Losses* losses) {
 
 void FitRights(const history::CapturedDatabase& captured, const TargetFacts& target,
                Losses* losses) {
-  if (target.to_trust_schema.empty()) return;
-  std::set<std::string> names;
+  if (target.to_trust_schema.empty() && !target.awaits_schema) return;
+  std::set<std::string> names, forbidden;
   for (const std::string* const dump : {&captured.pre_data, &captured.post_data}) {
     for (const SchemaObject& object : SplitSchema(*dump).objects) {
       if (NeedsSuperuser(object)) names.insert(object.What());
+      // An object without a type is a setting of the session, whose refusal does not count.
+      if (!object.type.empty() && !CheckSchemaSql(object.sql).ok()) forbidden.insert(object.What());
     }
   }
-  if (names.empty()) return;
+  if (target.awaits_schema && !forbidden.empty()) {
+    losses->push_back(
+        {LossKind::kRefusedParts,
+         Msg("these parts of the database are never created from a log, nor is what needs them: {}",
+             {AbbreviatedList(forbidden)}),
+         forbidden,
+         {},
+         Msg("at the office, drop them, or replace them with an extension or with SQL functions")});
+  }
+  if (target.to_trust_schema.empty() || names.empty()) return;
   losses->push_back(
       {LossKind::kNeedsSuperuser,
        Msg("only a superuser may create these parts of the database: {}", {AbbreviatedList(names)}),

@@ -33,6 +33,8 @@ struct BaseFacts {
 
 struct TargetFacts {
   int version = 0;  // of PostgreSQL
+  // The whole schema will be created. A restore that is over reports what really was refused.
+  bool awaits_schema = false;
   ExtensionFacts extensions = {};
   // A plain role will run the SQL of the log. This is the command that lets a superuser do it.
   std::string to_trust_schema = {};

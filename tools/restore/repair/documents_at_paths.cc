@@ -31,12 +31,15 @@ std::vector<std::string> MeantPaths(const std::string& typed, const std::string&
 Result<std::vector<files::PlacedDocument>> DocumentsAtPath(history::LogReader* log,
                                                            client::Audience* audience,
                                                            const std::string& path,
-                                                           const v1::AsOf& as_of) {
+                                                           const Transit& transit) {
+  const v1::AsOf as_of =
+      transit.as_of == kNewestRecord ? v1::AsOf() : history::AtIndex(transit.as_of);
   const std::string name = DocumentItem(EncodePath(path));
-  ASSIGN_OR_RETURN(const auto items, ListVersions(log, "", name, as_of, true));
+  ASSIGN_OR_RETURN(auto items, ListVersions(log, "", name, as_of, true));
   std::vector<files::PlacedDocument> living, deleted;
   int64_t deleted_us = 0;
-  for (const auto& [item, versions] : items) {
+  for (auto& [item, versions] : items) {
+    transit.DropExcluded(&versions);
     const history::Version* const put = NewestPut(versions, {});
     if (put == nullptr || (item != name && !item.starts_with(name + "/"))) continue;
     ASSIGN_OR_RETURN(Document document, DecodeDocument(put->payload).Prepend(put->Which()));
@@ -59,7 +62,8 @@ Result<std::vector<files::PlacedDocument>> DocumentsAtPath(history::LogReader* l
 
 Result<DocumentSnapshot> ListDocumentsAtPaths(const client::LogHandle& handle,
                                               const std::vector<std::string>& paths,
-                                              const std::string& dir, const v1::AsOf& as_of) {
+                                              const std::string& dir, const v1::AsOf& as_of,
+                                              const Transit& transit) {
   DocumentSnapshot found{.as_of = as_of};
   ASSIGN_OR_RETURN(found.node, handle.Reader());
   history::LogReader log(found.node, handle.log());
@@ -68,7 +72,7 @@ Result<DocumentSnapshot> ListDocumentsAtPaths(const client::LogHandle& handle,
     std::vector<files::PlacedDocument> here;
     for (const std::string& path : MeantPaths(typed, dir)) {
       if (!here.empty()) break;
-      ASSIGN_OR_RETURN(here, DocumentsAtPath(&log, handle.audience(), path, as_of));
+      ASSIGN_OR_RETURN(here, DocumentsAtPath(&log, handle.audience(), path, transit));
     }
     if (here.empty()) {
       const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;

@@ -263,12 +263,14 @@ class WantedFinder {
   Result<WantedPackage> Run(const PackageRestoreRequest& wish) {
     wanted_.takers = std::make_unique<PackageTakers>(*reader_->log(), package_);
     if (as_of_.has_index())
-      held_ = {as_of_.index(), captured_ != nullptr ? captured_->boundary.time_us : 0};
+      held_ = {as_of_.index(), std::max(transit_.target_us,
+                                        captured_ != nullptr ? captured_->boundary.time_us : 0)};
     ASSIGN_OR_RETURN(own_, ListVersions(reader_->log(), package_, "", {}, true));
     for (const auto& [item, versions] : own_) {
-      const v1::AsOf& item_as_of = IsDocument(item) ? as_of_ : rows_as_of_;
-      const auto then = std::ranges::find_if(
-          versions, [&item_as_of](const Version& one) { return IsAtOrBefore(one, item_as_of); });
+      const auto then = std::ranges::find_if(versions, [this](const Version& one) {
+        return IsDocument(one.item) ? one.index <= transit_.as_of && !transit_.Excludes(one)
+                                    : IsAtOrBefore(one, rows_as_of_);
+      });
       if (then != versions.end() && !then->deleted) AddOwn(item, held_);
     }
     if (captured_ != nullptr) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
@@ -495,7 +497,7 @@ class WantedFinder {
     if (!best || (best->doubtful && !taker.empty())) {
       if (best) wanted_.rules.files_away.insert(item);  // so its rows stay away too
       found_.referenced.dangling.push_back(
-          {package_, ShownItem(item), Msg("the log never had it")});
+          {package_, ShownItem(item), WhyNoVersion(!best && !ContentsOf(versions).empty())});
     } else if (const std::string& by = best->placed.document.source;
                by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
       found_.referenced.NoteIfDiffers(package_, best->placed.document.path, best->mismatch);

@@ -62,7 +62,8 @@ Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const s
 // the uploads or below `dir`. Without --as-of, a deleted file is found in its last version.
 Result<DocumentSnapshot> ListDocumentsAtPaths(const client::LogHandle& handle,
                                               const std::vector<std::string>& paths,
-                                              const std::string& dir, const v1::AsOf& as_of);
+                                              const std::string& dir, const v1::AsOf& as_of,
+                                              const Transit& transit);
 // Whether each of these paths names one of the files that were found, and no folder.
 bool NamesSingleFiles(const std::vector<std::string>& paths, const std::string& dir,
                       const DocumentSnapshot& found);

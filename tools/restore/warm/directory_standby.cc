@@ -19,6 +19,7 @@
 #include "tools/common/client/ignored.h"
 #include "tools/common/client/read_incidents.h"
 #include "tools/common/client/reader.h"
+#include "tools/common/files/suspects.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/restore/files/restore.h"
 #include "tools/restore/warm/standby_scrubber.h"
@@ -167,6 +168,7 @@ class DirectoryStandby::Session {
     ASSIGN_OR_RETURN(
         std::vector<files::PlacedDocument> documents,
         files::ListDocuments(&reader, as_of, {.source = found_.source, .stop = stop_}));
+    ASSIGN_OR_RETURN(suspects_, files::SuspectContents::Read(&reader));
     for (files::PlacedDocument& placed : documents) Remember(std::move(placed));
     if (last_good_ != 0) RETURN_IF_ERROR(TakeNewFiles());
     const auto clean = [](const std::string&, int fd) { RemoveUnfinished(fd); };
@@ -221,6 +223,15 @@ class DirectoryStandby::Session {
     }
   }
 
+  // The folder may have the suspect content, which has the same size and time.
+  Status TakeTrusted(files::PlacedDocument* placed) {
+    history::LogReader log(found_.node, found_.log);
+    ASSIGN_OR_RETURN(const bool taken, suspects_.TakeTrusted(&log, {}, placed));
+    if (taken && damaged_.insert(placed->document.path).second)
+      standby_->on_note(true, EncodePath(placed->document.path) + " keeps its trusted version");
+    return {};
+  }
+
   // Updates all changed files to match the log.
   Status Apply() {
     ASSIGN_OR_RETURN(const files::Tree tree, standby_->directory_.Open());
@@ -238,6 +249,7 @@ class DirectoryStandby::Session {
       held_.erase(path);
       refused_.erase(path);
       const auto wanted = documents_.find(path);
+      if (wanted != documents_.end()) RETURN_IF_ERROR(TakeTrusted(&wanted->second));
       const files::PlacedDocument* const document =
           wanted == documents_.end() ? nullptr : &wanted->second;
       // 0 makes the content of a damaged file be compared, whatever its size and time are.
@@ -416,6 +428,7 @@ class DirectoryStandby::Session {
     if (before != 0 && before != record.epoch()) list_again_ = true;
     seen_ = record.index();
     if (!client::IsCountedItem(record)) return;
+    if (files::IsSuspectItem(record.item())) list_again_ = true;
     if (record.kind() == v1::RECORD_KIND_PUT && record.package() == kNoPackage &&
         record.item().starts_with(kIncidentItems)) {
       incidents_.Take(record.item(), record.payload(), record.index(), RecordTime(record),
@@ -474,6 +487,7 @@ class DirectoryStandby::Session {
   int64_t asked_us_ = 0;  // at this time, the log ended at seen_ or before
   bool list_again_ = false;
   bool has_applied_ = false;
+  files::SuspectContents suspects_;
   IncidentRegistry incidents_;
   uint64_t last_good_ = 0;         // of the open incidents; 0: none is open
   bool goes_back_ = false;         // the directory may have versions after last_good_

@@ -89,17 +89,16 @@ class Unrecorded(DocumentsCase):
         return os.path.join(self.uploads, name)
 
     def wait_suspects(self, agent, *names):
-        """The agent has judged all that came before, and names exactly these. Returns the options behind each."""
+        """The agent has judged all that came before, and names exactly these."""
         marker = self.content(8).hex()
         self.write(marker, b"baru")
         wait_for("the new file", lambda: any(one["item"] == "document/" + marker for one in self.cluster.records()))
         wait_for("the agent to rest", lambda: agent.documents("pending") == 0, 60)
 
         def named():
-            return dict(re.findall(r"([\w/]+\.pdf)(?: \((--.*?)\))?", self.alarm("upload-damaged")))
+            return set(re.findall(r"[\w/]+\.pdf", self.alarm("upload-damaged")))
 
-        wait_for(f"the alarm to name {names}", lambda: named().keys() == set(names), 60)
-        return {name: options.split() for name, options in named().items()}
+        wait_for(f"the alarm to name {names}", lambda: named() == set(names), 60)
 
     def put_back(self, *options):
         self.cluster.ctl("restore", "documents", "--to", self.uploads, "--overwrite", *options)
@@ -114,12 +113,14 @@ class Unrecorded(DocumentsCase):
         os.chmod(self.at(BID), 0o600)
         os.link(self.at(BID), self.at("tautan.pdf"))
         agent.start()
-        self.assertEqual(self.wait_suspects(agent, BID, "tautan.pdf")[BID], [], "it is not recorded")
+        self.wait_suspects(agent, BID, "tautan.pdf")
+        self.assertEqual(self.restore_documents(self.cluster, "--path", BID, name="own")[1]["losses"], [],
+                         "it is not recorded")
         os.remove(self.at("tautan.pdf"))
         os.rename(self.at("paket"), self.at("arsip"))
         moved = BID.replace("paket", "arsip")
-        self.put_back(*self.wait_suspects(agent, moved)[moved])
-        os.rename(self.at(BID), self.at(moved))
+        self.wait_suspects(agent, moved)
+        self.put_back("--path", moved)
         self.wait_suspects(agent)
         self.assertEqual(read(self.at(moved)), good[BID])
         self.identical(self.cluster)
@@ -136,16 +137,19 @@ class Unrecorded(DocumentsCase):
         agent.start()
         self.wait_suspects(agent, "owner.pdf", "mode.pdf", "new.pdf")
         os.rename(self.at("later.pdf"), self.at("heard.pdf"))
-        self.identical(self.cluster)
+        self.wait_suspects(agent, "owner.pdf", "mode.pdf", "new.pdf", "heard.pdf")
         agent.kill9()
         os.chmod(self.at("owner.pdf"), 0o600)
         agent.start()
-        options = self.wait_suspects(agent, "owner.pdf", "mode.pdf", "new.pdf", "heard.pdf")
-        self.put_back("--path", "owner.pdf", *options["owner.pdf"])
+        self.wait_suspects(agent, "owner.pdf", "mode.pdf", "new.pdf", "heard.pdf")
+        self.put_back("--path", "owner.pdf")
         self.assertEqual(read(self.at("owner.pdf")), good["owner.pdf"])
         os.utime(self.at("mode.pdf"))
         os.remove(self.at("new.pdf"))
         self.wait_suspects(agent, "heard.pdf")
+        target, _ = self.restore_documents(self.cluster)
+        self.assertEqual((read(f"{target}/heard.pdf"), read(f"{target}/mode.pdf")),
+                         (good["later.pdf"], read(self.at("mode.pdf"))))
 
     def test_a_write_that_is_seen_is_no_damage(self):
         agent, good = self.open_in_memory("copied.pdf", "replaced.pdf")

@@ -36,6 +36,24 @@ class GoingBackTest(GoingBackCase):
         self.cluster.ctl("incident", "expect", "--for", "0")
         return good, moment
 
+    def test_a_time_whose_last_commit_arrives_after_the_damage(self):
+        tebo, office = self.tebo, self.office
+        self.fill()
+        tebo.agent.stop()
+        self.store_bid(tebo)
+        good, moment = tebo.sums(), now()
+        for name in (".doc", ".odt"):
+            self.write(tebo, name)
+        office.start_agent(office.files_section(self.office.mapping_key()))
+        wait_for("the incident", self.open_incidents, 60)
+        self.wait_in_log(".odt")
+        tebo.agent.stop()
+        office.start_agent(office.rows_section(), office.files_section())
+        wait_recorded(tebo)
+        self.lose_to_jambi(moment)
+        self.jambi.agent.start(wait=False)
+        self.assert_becomes_safe(self.jambi, good, incidents=1)
+
     def test_a_time_with_a_warm_directory_and_an_agent_that_is_killed(self):
         warm, sink = self.path("warm"), Agent("warm", self.folder)
         os.mkdir(warm)

@@ -52,11 +52,20 @@ class TakeoverBesideASilentSite(TakeoverCase):
             wait_for("attempts during the question", lambda: len(set(calls)) > 2 * PATIENCE_S)
             shown, _ = takeover.communicate("jambi\n")
             self.assertEqual(takeover.returncode, 0, shown)
+            self.assertNotIn("Stop SPSE in Tebo", shown)
             self.assert_has(self.jambi, sums)
 
             calls.clear()
             self.start_agent_of(self.jambi)
             self.assertEqual(len(calls), len(set(calls)), "the new agent has waited until it repeated a call")
+
+    def test_a_site_that_returns_during_the_restore_is_the_first_task(self):
+        self.lose(self.tebo)
+        self.office.interrupt_takeover(self.jambi, "--without", "tebo")
+        self.cluster["tebo"].start()
+        self.cluster.wait_level()
+        told = self.cluster.ctl("--yes", *self.words(self.jambi, "--without", "tebo"), seconds=120).out
+        self.assertRegex(told, r"Only people can do the rest:\s+1\. Stop SPSE in Tebo\.")
 
     def test_the_question_does_not_wait_and_a_site_that_returns_keeps_the_office(self):
         self.cluster["tebo"].kill9()

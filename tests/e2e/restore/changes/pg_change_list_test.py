@@ -49,7 +49,7 @@ class ChangeList(UndoCase):
         self.assertEqual(self.numbers("--table", "public.content"), [outside])
         self.assertRegex(self.shown, r": 1 row public.content: 1 row deleted")
 
-    def test_a_time_warns_of_commits_that_arrived_after_it(self):
+    def test_a_time_has_the_commits_that_arrived_after_it(self):
         self.open_twins("")
         self.slip("UPDATE tawar SET harga = 5 WHERE id = 1")
         quiet = self.clock()
@@ -60,15 +60,9 @@ class ChangeList(UndoCase):
         self.agent.start()
         wait_for("both changes", lambda: len(self.numbers("--table", "public.tawar")) == 3)
 
-        def said(as_of):
-            done = self.repair("postgres", "--table", "public.tawar", "--overwrite", "--as-of", as_of)
-            return " ".join(done.err.split()), self.sql("SELECT harga FROM tawar WHERE id = 1")
-
-        self.assertNotIn("reached the log only after", said(quiet)[0])
-        warning, price = said(then)
-        self.assertEqual(price, "5")
-        record = re.search(r"warning: .*reached the log only after.* --as-of (\d+)", warning)[1]
-        self.assertEqual(said(record)[1], "6")
+        for as_of, price in ((quiet, "5"), (then, "6")):
+            self.repair("postgres", "--table", "public.tawar", "--overwrite", "--as-of", as_of)
+            self.assertEqual(self.sql("SELECT harga FROM tawar WHERE id = 1"), price)
 
     @staticmethod
     def clock():

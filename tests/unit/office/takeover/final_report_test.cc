@@ -94,6 +94,14 @@ TEST(LastLines, ARebuiltServerKeepsItsAddress) {
   EXPECT_THAT(TakeoverFinalReport(journal, {}, {}, 0).text.English(), Not(HasSubstr("letter")));
 }
 
+TEST(LastLines, ASiteThatIsBackIsStoppedBeforeSpseMayStart) {
+  TakeoverJournal journal = JournalAtItsEnd();
+  journal.returned = {"jambi"};
+  EXPECT_THAT(TakeoverFinalReport(journal, {}, {}, 0).text.English(),
+              HasSubstr("1. Stop SPSE in Jambi."));
+  EXPECT_THAT(WhileAgentCompares(journal, {}, {}).English(), HasSubstr("Stop SPSE in Jambi."));
+}
+
 TEST(LastLines, ThePasswordComesBeforeTheStart) {
   EXPECT_THAT(WhileAgentCompares(JournalAtItsEnd(), {}, {}).English(),
               ::testing::EndsWith("password epns'\nAfter that, SPSE may be started."));

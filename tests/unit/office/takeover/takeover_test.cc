@@ -254,6 +254,12 @@ TEST(Agenda, NamesAnotherTimeZoneAndDoesNotBlock) {
               ElementsAre(HasSubstr("the office's database has WIT")));
   EXPECT_THAT(warnings({.here = "WITA", .office = "WIB", .was_office = true}),
               ElementsAre(HasSubstr("It was WITA earlier, so decide")));
+  EXPECT_THAT(warnings({.here = "WIB", .office = "WITA", .java = "WIB"}),
+              ElementsAre(::testing::EndsWith("\n  timedatectl set-timezone Asia/Makassar\n"
+                                              "  echo Asia/Makassar >/etc/timezone")));
+  EXPECT_THAT(warnings({.here = "WITA", .office = "WITA", .java = "WIB"}),
+              ElementsAre(::testing::EndsWith("SPSE:\n  echo Asia/Makassar >/etc/timezone")));
+  EXPECT_THAT(warnings({.here = "WITA", .office = "WITA", .java = "WITA"}), IsEmpty());
 }
 
 TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {

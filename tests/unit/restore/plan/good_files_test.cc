@@ -82,7 +82,7 @@ TEST_F(GoodFilesTest, AnUploadThatArrivedOnlyEncryptedIsNamedAsMissing) {
 TEST(GoodFiles, NoCommandUndoesTheirChoice) {
   Shortfall found{.spoiled = {{.files = {"a"}}, {.files = {"a", "b"}}, {.package = "rows"}},
                   .incomplete = {{"paket/1", {"a"}}}};
-  ForgetJudgedFiles({.judged = {"a"}}, &found);
+  CorrectJudgedFiles({.good = {.judged = {"a"}}}, &found);
   ASSERT_EQ(found.spoiled.size(), 2U);
   EXPECT_THAT(found.spoiled[0].files, ::testing::ElementsAre("b"));
   EXPECT_TRUE(found.incomplete.empty());

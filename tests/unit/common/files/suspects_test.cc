@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // suspects_test.cc — the rule that tells a version from damage.
-#include "tools/agent/documents/suspects.h"
+#include "tools/common/files/suspects.h"
 
 #include <gtest/gtest.h>
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
-files::KnownVersion GoodBid() {
+KnownVersion GoodBid() {
   return {.package = "-", .size = 4, .mtime_ns = 7, .sha256 = Sha256({"good"}), .until_ns = 50};
 }
 
 // Judges another content of that file.
 ContentVerdict JudgeOtherBid(ContentEvidence evidence, int64_t ctime_ns, int64_t mtime_ns = 7) {
-  const files::KnownVersion before = GoodBid();
+  const KnownVersion before = GoodBid();
   evidence.before = &before;
   evidence.facts.size = before.size;
   evidence.facts.mtime_ns = mtime_ns;
@@ -69,4 +69,4 @@ TEST(Suspects, TheStoredLineIsFixed) {
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/agent/documents/suspects.h"
+#include "tools/common/files/suspects.h"
 
 #include <algorithm>
 #include <sstream>
 
+#include "replicator/plan/file_version.h"
 #include "replicator/schema/percent.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 // How many characters two paths share at their beginning and at their end.
@@ -17,14 +18,14 @@ int64_t LikenessOfPaths(const std::string& a, const std::string& b) {
 
 }  // namespace
 
-bool HasSizeAndTime(const files::KnownVersion& known, const files::FileFacts& facts) {
-  return known.size == facts.size && files::HasTime(facts, known.mtime_ns);
+bool HasSizeAndTime(const KnownVersion& known, const FileFacts& facts) {
+  return known.size == facts.size && HasTime(facts, known.mtime_ns);
 }
 
 // A write changes the mtime, and a failing disk does not. So only a new content under the old size
 // and mtime is taken for damage. An unchanged ctime is the strongest sign of it.
 ContentVerdict JudgeContent(const ContentEvidence& evidence) {
-  const files::KnownVersion* const before = evidence.before;
+  const KnownVersion* const before = evidence.before;
   if (before == nullptr || before->sha256 == evidence.sha256 ||
       !HasSizeAndTime(*before, evidence.facts)) {
     return evidence.suspected ? ContentVerdict::kDoubtful : ContentVerdict::kSound;
@@ -33,20 +34,19 @@ ContentVerdict JudgeContent(const ContentEvidence& evidence) {
     // It was reported before, so it stays out of the log. The exceptions: somebody has put a
     // recorded version back, or the name is new, and so the log has nothing better to keep.
     const bool put_back =
-        evidence.earlier && (evidence.written || files::WentBack(*before, evidence.facts));
+        evidence.earlier && (evidence.written || WentBack(*before, evidence.facts));
     return evidence.renamed || put_back ? ContentVerdict::kDoubtful : ContentVerdict::kDamaged;
   }
   // A file that was open may have been changed through a mapping of memory.
   if (evidence.earlier || before->open) return ContentVerdict::kSound;
-  if (!evidence.renamed && files::IsUntouched(*before, evidence.facts))
-    return ContentVerdict::kDamaged;
+  if (!evidence.renamed && IsUntouched(*before, evidence.facts)) return ContentVerdict::kDamaged;
   return evidence.written ? ContentVerdict::kSound : ContentVerdict::kDoubtful;
 }
 
 // Nobody knows the inode of a file that has left while the agent was stopped.
 const KnownFile* FindFormerName(const std::vector<const KnownFile*>& vanished,
                                 const std::string& path, const Digest& sha256,
-                                const files::FileFacts& facts) {
+                                const FileFacts& facts) {
   const auto equal = std::ranges::find_if(vanished, [&](const KnownFile* file) {
     return file->second.sha256 == sha256 && HasSizeAndTime(file->second, facts);
   });
@@ -81,6 +81,21 @@ std::optional<SuspectContent> DecodeSuspect(std::string_view payload) {
   return SuspectContent{*path, *sha256, mtime_ns, {*good_path, index, *good_sha256}};
 }
 
+bool IsSuspectItem(std::string_view item) {
+  return item.starts_with(kOfficePrefix) && item.contains("/suspect/");
+}
+
+Result<SuspectContents> SuspectContents::Read(history::LogReader* log) {
+  SuspectContents all;
+  const history::ListQuery query{kNoPackage, kOfficePrefix, {}, 1, /*with_payload=*/true};
+  RETURN_IF_ERROR(log->List(query, [&all](const LoggedVersion& one) {
+    const std::optional<SuspectContent> suspect = DecodeSuspect(one.payload);
+    if (suspect && IsSuspectItem(one.item)) all.Add(*suspect);
+    return Status();
+  }));
+  return all;
+}
+
 void SuspectContents::Add(const SuspectContent& suspect) {
   all_[{suspect.sha256, suspect.mtime_ns, suspect.path}] = suspect;
 }
@@ -98,18 +113,41 @@ bool SuspectContents::HasPath(const std::string& path) const {
   return std::ranges::any_of(all_, [&path](const auto& one) { return one.second.path == path; });
 }
 
-std::map<std::string, std::string> SuspectContents::Recorded(const files::KnownFiles& known) const {
-  std::map<std::string, std::string> files;
+std::set<std::string> SuspectContents::Recorded(const KnownFiles& known) const {
+  std::set<std::string> files;
   for (const auto& [key, one] : all_) {
     const auto file = known.find(one.path);
-    if (file == known.end() || file->second.sha256 != one.sha256 ||
-        file->second.mtime_ns != one.mtime_ns) {
-      continue;
-    }
-    files[one.path] = "--as-of " + std::to_string(one.good.index) +
-                      (one.good.path == one.path ? "" : " --path " + EncodePath(one.good.path));
+    if (file != known.end() && file->second.sha256 == one.sha256 &&
+        file->second.mtime_ns == one.mtime_ns)
+      files.insert(one.path);
   }
   return files;
 }
 
-}  // namespace kembar::documents
+Result<bool> SuspectContents::TakeTrusted(history::LogReader* log,
+                                          const std::vector<StatedFile>& stated,
+                                          PlacedDocument* placed) const {
+  const Document& file = placed->document;
+  if (!Has(file)) return false;
+  const TrustedVersion& good = Find(file.path, file.sha256, file.mtime_ns)->good;
+  PlacedDocument trusted;
+  const history::ListQuery query{.item_prefix = DocumentItem(EncodePath(good.path)),
+                                 .as_of = history::AtIndex(good.index),
+                                 .versions_max = history::kAllVersions,
+                                 .with_payload = true,
+                                 .deleted = true};
+  RETURN_IF_ERROR(log->List(query, [&](const LoggedVersion& one) {
+    const Result<Document> then = DecodeDocument(one.payload);  // a deletion has none
+    if (then.ok() && then->sha256 == good.sha256 && one.index > trusted.index)
+      trusted = {placed->package, one.index, *then, one.time_us};
+    return Status();
+  }));
+  const auto fits = [&](const Document& one) { return MismatchOf(one, stated) == Flaw::kNone; };
+  if (trusted.index == 0 || (fits(file) && !fits(trusted.document))) return false;
+  trusted.document.path = file.path;
+  trusted.document.mode = file.mode;
+  *placed = std::move(trusted);
+  return true;
+}
+
+}  // namespace kembar::files
