@@ -103,13 +103,17 @@ Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccoun
                                          const std::string& only) {
   // A row may name the file of another work unit. The package's own page tells these apart.
   if (access.HidesNames() || !access.reader.SeesAll()) account.LimitNames(0);
+  // A file outside the packages may be that of any work unit, so an account learns only the number.
+  if (access.reader.account != nullptr && account.missing.contains(kNoPackage))
+    account.missing[kNoPackage] = {.count = account.CountOf(kNoPackage)};
   if (only.empty() && access.reader.SeesAll()) return account;
-  std::set<std::string> allowed = {only};
+  std::set<std::string> allowed = {only.empty() ? kNoPackage : only};
   if (only.empty()) {
     ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders());
     for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
   }
-  std::erase_if(account.missing, [&](const auto& one) { return !allowed.contains(one.first); });
+  for (auto* list : {&account.missing, &account.earlier, &account.accepted})
+    std::erase_if(*list, [&](const auto& one) { return !allowed.contains(one.first); });
   return account;
 }
 
@@ -137,7 +141,7 @@ void AccountInShort(const RecoveryText& text, HtmlPage* page) {
 }
 
 void OutageSection(const LogAccess& access, const RecoveryText& text, HtmlPage* page) {
-  if (text.list.empty() && text.doubts.empty()) return;
+  if (text.list.empty() && text.earlier.empty() && text.doubts.empty()) return;
   page->Html("<section class=part id=lacking><h2>{}</h2>\n",
              {page->Say(MsgPattern("Missing files"))});
   LackingList(access, text, page);
@@ -164,6 +168,7 @@ void LackingList(const LogAccess& access, const RecoveryText& text, HtmlPage* pa
                page->Say(MsgPattern("and {} more"), {page->Number(text.unlisted)}));
     page->Html("</p>\n");
   }
+  page->Paragraph(TextIn(page->language, text.earlier));
   page->Paragraph(TextIn(page->language, text.doubts));
 }
 
@@ -172,7 +177,7 @@ void AddLackingParts(const LogAccess& access, const PageWording& wording,
                      std::vector<StatementPart>* parts) {
   const RecoveryText text =
       DescribeForReader(access, account, LabelsOfSeen(access.Tenders(), wording.now_us),
-                        {.stage = stage, .tenders_max = SIZE_MAX});
+                        {.stage = stage, .tenders_max = SIZE_MAX, .earlier_max = SIZE_MAX});
   StatementPart& part = parts->back();
   part.paragraphs.push_back(TextIn(wording.language, text.count));
   part.columns = {wording.Say(MsgPattern("Package")), wording.Say(MsgPattern("Missing files"))};
@@ -181,6 +186,7 @@ void AddLackingParts(const LogAccess& access, const PageWording& wording,
     part.rows.push_back({TextIn(wording.language, name), TextIn(wording.language, files)});
   }
   StatementPart& proof = parts->emplace_back();
+  if (!text.earlier.empty()) proof.paragraphs.push_back(TextIn(wording.language, text.earlier));
   for (const Msg& sentence : ProofSentences(account))
     proof.paragraphs.push_back(TextIn(wording.language, sentence));
 }

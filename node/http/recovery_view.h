@@ -39,7 +39,7 @@ RecoveryText DescribeForReader(const LogAccess& access, const RecoveryAccount& a
 // For a verdict. The count leads to OutageSection, or after a takeover to the anchor "takeover".
 void AccountInShort(const RecoveryText& text, HtmlPage* page);
 void OutageSection(const LogAccess& access, const RecoveryText& text, HtmlPage* page);
-// The list, and the doubts.
+// The list, the earlier gaps, and the doubts.
 void LackingList(const LogAccess& access, const RecoveryText& text, HtmlPage* page);
 // Adds the count and the whole list to the last of the parts, and a part about the proof.
 void AddLackingParts(const LogAccess& access, const PageWording& wording,

@@ -311,9 +311,8 @@ class StatementWriter : PageWording {
     };
     const bool details = access_.SeesDetails();
     if (details) facts_["shortfall"] = ShortfallJson<StatedFacts>(found, command_of);
-    std::erase_if(found.incomplete, [&listed](const LackedFiles& one) {
-      return listed.missing.contains(one.package);
-    });
+    std::erase_if(found.incomplete,
+                  [&listed](const LackedFiles& one) { return listed.CountOf(one.package) > 0; });
     const PackageLabels labels = LabelsOfSeen(access_.Tenders(), now_us);
     StatementPart part{.heading = Say(MsgPattern("What a takeover does not bring")),
                        .columns = {Say(MsgPattern("Package")), Say(MsgPattern("What is spoiled")),

@@ -305,7 +305,7 @@ class StatusPage : HtmlPage {
     if (!incomplete.empty() && !LeadsWithPackages()) {
       Paragraph(IncompleteSentence(stake));
       const auto is_listed = [this](const TenderInfo* one) {
-        return takeover_.account.missing.contains(one->package);
+        return takeover_.account.CountOf(one->package) > 0;
       };
       if (!std::ranges::all_of(incomplete, is_listed)) IncompletePackages();
     }
@@ -338,6 +338,7 @@ class StatusPage : HtmlPage {
     }
     for (Alarm& note : notes) {
       if (!access_.ok()) note.subjects.clear();  // this reader is shown no packages
+      if (note.condition == Condition::kFilesMissing && !ForStaff()) note.subjects.clear();
       Paragraph(SiteName(WithPlainNames(TextIn(language, NoteMsg(note, labels)))) + ".");
     }
     EndSection();

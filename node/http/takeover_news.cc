@@ -2,6 +2,7 @@
 #include "node/http/takeover_news.h"
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 #include "node/service/log.h"
@@ -53,15 +54,21 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
 
 using NewsFacts = nlohmann::ordered_json;
 
-// Whether the list of the account has all that this loss says.
+// Whether the loss names this package only for its gaps from before the disaster.
+bool IsEarlierGap(const RecordedLoss& loss, const std::string& key, const RecoveryAccount& told) {
+  const bool of_files = loss.kind == "missing-files" || loss.kind == "mismatch";
+  return of_files && told.CountOf(key) > 0 && !told.missing.contains(key);
+}
+
+// Whether the account has all that this loss says.
 bool IsInAccount(const RecordedLoss& loss, const RecoveryAccount& account) {
-  if (loss.kind != "missing-files" || !loss.files || !loss.accepted_by.empty()) return false;
   uint64_t listed = 0;
   for (const std::string& package : loss.packages) {
-    if (!account.missing.contains(package)) return false;
-    listed += account.missing.at(package).count;
+    const bool is_listed = loss.kind == "missing-files" && account.CountOf(package) > 0;
+    if (!is_listed && !IsEarlierGap(loss, package, account)) return false;
+    listed += account.CountOf(package);
   }
-  return listed >= *loss.files;
+  return listed > 0 && loss.files && listed >= *loss.files && loss.accepted_by.empty();
 }
 
 // The words and the counts of a loss may tell of any package and any file, so they are details.
@@ -217,10 +224,11 @@ std::string TakeoverNews::AboutPackage(const PageWording& wording, const Package
   if (MayLack(package))
     sentences.push_back(
         wording.Say(MsgPattern("A file may have been lost in the takeover. Ask the IT staff.")));
-  const auto names_it = [&package](const RecordedLoss& one) {
-    return one.packages.contains(package.package);
-  };
-  for (const auto& [stopped_at, takeover] : history.takeovers) {
+  for (const TakeoverRecord& takeover : std::views::values(history.takeovers)) {
+    const auto names_it = [&](const RecordedLoss& one) {
+      return one.packages.contains(package.package) &&
+             !IsEarlierGap(one, package.package, takeover.Account());
+    };
     if (std::ranges::none_of(takeover.losses, names_it)) continue;
     sentences.push_back(
         wording.Say(MsgPattern("The takeover of {} has not brought all data of this package."),

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/view/log_counter.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <ctime>
 #include <functional>
@@ -70,9 +68,8 @@ class StateCounter {
   // A subject is a package with a mark: the number of a document that the log lacks, which is the
   // same at all sites, or kLackedHere for what only this site lacks or has damaged.
   void AddLacks(const PackageInfo& package, uint64_t since) {
-    for (const NameId lack : package.lacks) {
-      lacks_.emplace(since, MarkedSubject(package.package, fmt::format("{:x}", lack)));
-    }
+    for (const NameId lack : package.lacks)
+      lacks_.emplace(since, SubjectOfLack(package.package, lack));
     // What the log has of it must be whole here, whatever else it lacks.
     NeededDocuments held{.records = package.needed.records};
     std::erase(held.records, uint64_t{0});  // 0: the log lacks the document, or no row names it
@@ -126,7 +123,9 @@ Result<std::optional<LogCount>> LogCounter::Count(const ReplicaStatus& status, C
     RETURN_IF_ERROR(JudgePackages(status, scope));
   }
   if (updater_.IsLooseCountDue(loose_pause_factor)) {
-    RETURN_IF_ERROR(updater_.CountLoose(states_.rows, states_.documents));
+    ASSIGN_OR_RETURN(const uint64_t arriving_after,
+                     ArrivingAfter(store_, scope.log, scope.as_of, status, WallUs()));
+    RETURN_IF_ERROR(updater_.CountLoose(states_.rows, states_.documents, arriving_after));
   }
   RETURN_IF_ERROR(updater_.Commit());
   judged_ = scope;
@@ -135,6 +134,7 @@ Result<std::optional<LogCount>> LogCounter::Count(const ReplicaStatus& status, C
   counts.as_of = scope.as_of;
   counts.loose_rows = loose.rows;
   counts.loose_documents = loose.documents;
+  counts.loose_lacks = updater_.loose_lacks();
   counts.rows += loose.rows + loose.numbered_rows;
   counts.documents += loose.documents;
   return std::optional(LogCount{std::move(counts),

@@ -2,11 +2,15 @@
 #include "node/view/summary_updater.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 #include <vector>
 
 #include "node/service/clock.h"
 #include "node/view/tenders.h"
+#include "replicator/content/file_finder.h"
+#include "replicator/health/conditions/gaps.h"
+#include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -180,7 +184,7 @@ bool SummaryUpdater::IsLooseCountDue(int64_t pause_factor) const {
 }
 
 // Rows and documents that a package needs are not loose, although they are in "-".
-Status SummaryUpdater::CountLoose(uint64_t rows, uint64_t documents) {
+Status SummaryUpdater::CountLoose(uint64_t rows, uint64_t documents, uint64_t arriving_after) {
   const int64_t begin_us = MonoUs();
   LooseCounts& counts = state_.header.loose;
   if (!state_.loose_rows_exact) {
@@ -209,8 +213,33 @@ Status SummaryUpdater::CountLoose(uint64_t rows, uint64_t documents) {
   ASSIGN_OR_RETURN(counts.documents,
                    CountLooseItems(kDocumentPrefix, kLooseTimes * documents, unneeded));
   counts.outdated = false;
+  RETURN_IF_ERROR(FindLooseLacks(arriving_after));
   counts.took_us = MonoUs() - begin_us;
   state_.loose_counted_us = MonoUs();
+  return {};
+}
+
+// The other half of a newer row or deletion may still come, so that needs another count.
+Status SummaryUpdater::FindLooseLacks(uint64_t arriving_after) {
+  state_.loose_lacks = nullptr;
+  if (loose().numbered_rows == 0) return {};
+  std::set<NameId> told;
+  for (const auto& [package, known] : state_.packages)
+    told.insert_range(std::views::transform(known.summary.flawed, &FlawedNeed::document));
+  FileFinder finder(*store_, log_, state_.header.applied.index);
+  ASSIGN_OR_RETURN(const std::vector<FileEnd> absent, finder.AbsentFiles());
+  auto lacks = std::make_shared<std::vector<std::string>>();
+  for (const FileEnd& end : absent) {
+    if (std::max(end.last, end.index) > arriving_after) {
+      state_.header.loose.outdated = true;
+    } else if (told.insert(end.document).second) {
+      ASSIGN_OR_RETURN(const Record record, ReadRecord(*store_, log_, end.last));
+      ASSIGN_OR_RETURN(const Attachment row, DecodeAttachment(record.payload));
+      // The deletion is the mark, so a file that comes back and is lost again is a new gap.
+      lacks->push_back(SubjectOfLack(ParseItem(row.document.value_or("")).key, end.index));
+    }
+  }
+  if (!lacks->empty()) state_.loose_lacks = lacks;
   return {};
 }
 
@@ -233,7 +262,9 @@ Result<uint64_t> SummaryUpdater::CountLooseItems(
 }
 
 Status SummaryUpdater::Commit() {
-  const SummaryHeader& header = state_.header;
+  SummaryHeader header = state_.header;
+  // The missing files are not stored, so a start must count again at once.
+  if (state_.loose_lacks != nullptr) header.loose = {.took_us = 0, .outdated = true};
   if (state_.stored) {
     SummaryHeader moved = *state_.stored;
     const uint64_t behind =

@@ -69,15 +69,17 @@ class SummaryUpdater {
 
   // Rows and documents that belong to no package are called loose. There may be many, so each
   // count of them is followed by a pause of `pause_factor` times its duration. `rows` and
-  // `documents` are the totals of all packages.
+  // `documents` are the totals of all packages. For `arriving_after`, see InventoryScope.
   bool IsLooseCountDue(int64_t pause_factor) const;
-  Status CountLoose(uint64_t rows, uint64_t documents);
+  Status CountLoose(uint64_t rows, uint64_t documents, uint64_t arriving_after);
 
   // Makes the results of Update and CountLoose visible to readers of the table.
   Status Commit();
 
   const std::map<std::string, Package>& packages() const { return state_.packages; }
   const LooseCounts& loose() const { return state_.header.loose; }
+  // See PackageCounts::loose_lacks.
+  const auto& loose_lacks() const { return state_.loose_lacks; }
   uint64_t needs_to() const { return state_.needs_to; }  // no package needs a later record
 
  private:
@@ -90,6 +92,7 @@ class SummaryUpdater {
     uint64_t synced = 0;                      // the table is durable up to this record
     std::optional<int64_t> loose_counted_us;  // monotonic
     bool loose_rows_exact = false;            // all were counted, and none has changed since
+    std::shared_ptr<const std::vector<std::string>> loose_lacks;  // not stored
   };
 
   // Returns false if the table is not usable.
@@ -100,6 +103,7 @@ class SummaryUpdater {
   // Returns whether it differs from the one before.
   Result<bool> Replace(TenderSummary summary);
   void Take(TenderSummary summary, uint64_t checksum);
+  Status FindLooseLacks(uint64_t arriving_after);
   Result<uint64_t> CountLooseItems(const char* prefix, uint64_t most,
                                    const std::function<bool(const ItemVersion&)>& counts) const;
 

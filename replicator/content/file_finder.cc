@@ -70,14 +70,6 @@ Result<std::string> NewestMappingText(const Store& store, const std::string& log
 
 }  // namespace
 
-NameId MarkOfNumber(std::string_view table, std::string_view number) {
-  return IdOfName(std::string(table).append("/").append(number));
-}
-
-NameId MarkOfFile(std::string_view item, uint64_t newest_version) {
-  return IdOfName(std::string(item).append("@").append(std::to_string(newest_version)));
-}
-
 Status PickPayloads(const Store& store, const std::string& log, std::span<const uint64_t> indices,
                     const EachPayload& each) {
   for (size_t next = 0; next < indices.size();) {
@@ -298,6 +290,19 @@ Result<uint64_t> FileFinder::NewestDeletion(NameId id) {
   }
   const auto found = all_deletions_->find(id);
   return found == all_deletions_->end() ? 0 : found->second;
+}
+
+Result<std::vector<FileEnd>> FileFinder::AbsentFiles() {
+  if (!read_all_) RETURN_IF_ERROR(ReadAll());
+  std::vector<FileEnd> ends;
+  for (const Step& step : all_steps_) {
+    if (step.kind != Step::kFile ||
+        std::ranges::binary_search(all_documents_, step.target, {}, &Found::id))
+      continue;
+    ASSIGN_OR_RETURN(const uint64_t deletion, NewestDeletion(step.target));
+    ends.push_back({.document = step.target, .index = deletion, .last = step.record});
+  }
+  return ends;
 }
 
 // Lists the files to which a watched step leads. A deleted file counts only if it was deleted after

@@ -51,10 +51,6 @@ struct FileEnd {
   NameId mark = 0;        // MarkOfFile(item, 0) if a row names the file, or else MarkOfNumber
 };
 
-// The marks of PackageInfo::lacks. Acknowledgements in the log name them, so they must not change.
-NameId MarkOfNumber(std::string_view table, std::string_view number);
-NameId MarkOfFile(std::string_view item, uint64_t newest_version);
-
 struct FilesOfPackage {
   std::vector<FileEnd> ends;
   std::vector<NameId> holders;     // all that were looked for, also in vain
@@ -86,6 +82,9 @@ class FileFinder {
   Result<Flaw> FlawOfNamed(const std::string& item);
   // Of a document that was asked for, or that a way has led to. 0: it was never deleted.
   Result<uint64_t> NewestDeletion(NameId id);
+  // An end for each row of a table of files whose document the log lacks, whether a package leads
+  // to it or not. `index` is that of the document's deletion, or 0. It reads everything.
+  Result<std::vector<FileEnd>> AbsentFiles();
 
  private:
   // One thing that the attachment of a row says.

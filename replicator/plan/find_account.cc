@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -101,74 +102,139 @@ void TakeProofOfMapping(std::string_view stored, RecoveryAccount* account) {
                     count(" hash = \"") - count(" hash = \"\"") == count(" [[files]]\n");
 }
 
-void TakeShortfall(const Shortfall& shortfall, RecoveryAccount* account) {
-  const auto add = [&](const auto& one) {
-    for (const std::string& path : one.files) {
-      const auto named = shortfall.own_names.find(path);
-      account->AddMissing(one.package, path, shortfall.overwritten.contains(path),
-                          named == shortfall.own_names.end() ? "" : named->second);
-    }
-  };
-  for (const LackedFiles& one : shortfall.incomplete) add(one);
-  for (const Spoiled& one : shortfall.spoiled) {
-    using enum Spoiled::Kind;
-    if (one.kind == kRows || one.kind == kReplaced) {
-      add(one);
-    } else if (one.kind != kUnfit && one.package != kNoPackage) {  // no row names that file
-      account->proof = std::min(account->proof, FileProof::kPartial);
-    }
-  }
-  if (!shortfall.unfinished.empty() || !shortfall.unknown.empty() || !shortfall.erased.empty())
-    account->proof = FileProof::kNone;
-}
-
-// The rows of the tables of files, and the files, that were recorded after the recovery point.
+// The rows that name files, and the files, that were recorded after the recovery point.
 struct RecentUploads {
-  std::map<std::string, Attachment> rows;  // by the item of the attachment
-  std::map<std::string, FileMarks> files;  // by item
+  uint64_t safe = 0;  // the last record before them; 0: there is no recovery point
+  std::multimap<std::string, Attachment> rows;  // by the item of the attachment, or of the row
+  std::map<std::string, FileMarks> files;       // by item
+  std::set<std::string> awaited;                // the paths that have held the recovery point back
   bool placed_by_path = false;  // the folder's capture may have rules that the log does not hold
 };
 
 Result<RecentUploads> ReadRecentUploads(LogHistory* log, const AccountScope& scope) {
-  ASSIGN_OR_RETURN(const uint64_t safe, log->IndexAt(scope.safe_until_us, scope.as_of));
-  ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
   RecentUploads recent;
-  RETURN_IF_ERROR(log->Records(safe, scope.as_of, [&](const LoggedVersion& one) {
+  if (scope.safe_until_us == 0) return recent;
+  ASSIGN_OR_RETURN(recent.safe, log->IndexAt(scope.safe_until_us, scope.as_of));
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
+  RETURN_IF_ERROR(log->Records(recent.safe, scope.as_of, [&](const LoggedVersion& one) {
     if (IsDocument(one.item) && one.source.starts_with(kDocumentsSources)) {
       const Result<Document> file = DecodeDocument(one.payload);  // a deletion has none
       if (file.ok()) recent.files[one.item] = MarksOf(*file);
       if (file.ok() && one.package != kNoPackage) recent.placed_by_path = true;
-    } else if (one.item.starts_with(kAttachmentPrefix) && one.index <= cut.value_or(scope.as_of)) {
+    } else if (one.item.starts_with(kProgressPrefix)) {
+      recent.awaited.insert(DecodeCaptureReport(one.payload).value_or(CaptureReport()).waits_for);
+    } else if (one.index <= cut.value_or(scope.as_of)) {
       recent.rows.erase(one.item);
-      Result<Attachment> row = DecodeAttachment(one.payload);
-      if (row.ok() && !row->document.value_or("").empty()) recent.rows[one.item] = *std::move(row);
+      for (const auto& item : one.documents) recent.rows.insert({one.item, {.document = item}});
+      if (!one.item.starts_with(kAttachmentPrefix)) return true;
+      const Result<Attachment> row = DecodeAttachment(one.payload);
+      if (row.ok() && !row->document.value_or("").empty()) recent.rows.emplace(one.item, *row);
     }
     return true;
   }));
   return recent;
 }
 
-// Adds the files of new rows that no package leads to, such as a vendor's licence. The account
-// never calls the files outside the packages complete, so the search may end early.
+// The names of what `package` lacked at the recovery point, apart from a content that only this
+// site lacks. An application may commit a row just before it stores the file. Then the recovery
+// point passes that row and waits for the file, and the package's lacks are no earlier gaps.
+Result<std::set<std::string>> LackedAtRecoveryPoint(LogHistory* log, const std::string& package,
+                                                    const RecentUploads& recent) {
+  std::set<std::string> names;
+  if (recent.safe == 0) return names;
+  ASSIGN_OR_RETURN(const std::vector<NeededDocument> needed, log->Documents(package, recent.safe));
+  for (const NeededDocument& one : needed) {
+    if (!IsLack(one.flaw) || one.flaw == Flaw::kNotWhole) continue;
+    if (recent.awaited.contains(NameOfNeeded(one))) return std::set<std::string>();
+    names.insert(NameOfNeeded(one));
+  }
+  return names;
+}
+
+// It finds the mark of this lack as PackageSummarizer does. `name` is a path, or a number.
+Result<bool> IsAcceptedLack(LogHistory* log, uint64_t last, const AcceptedGaps& accepted,
+                            const std::string& package, const std::string& name) {
+  const auto has = [&](NameId mark) {
+    const Alarm gap{.condition = Condition::kPackagesIncomplete,
+                    .subjects = {SubjectOfLack(package, mark)}};
+    return IsNote(accepted.Split(gap).front());
+  };
+  if (accepted.empty()) return false;
+  const std::string item = DocumentItem(name);
+  uint64_t newest = 0;
+  RETURN_IF_ERROR(log->Versions({"", item, last}, [&](const LoggedVersion& one) {
+    if (one.item == item) newest = std::max(newest, one.index);
+    return true;
+  }));
+  // MarkOfNumber is the id of "TABLE/NUMBER".
+  return has(MarkOfFile(item, newest)) || has(IdOfName(name.substr(name.find('/') + 1)));
+}
+
+Status TakeShortfall(LogHistory* log, uint64_t last, const RecentUploads& recent,
+                     const Shortfall& shortfall, RecoveryAccount* account) {
+  const auto add = [&](const std::string& package, const std::string& path) {
+    const auto named = shortfall.own_names.find(path);
+    account->AddMissing(package, path, shortfall.overwritten.contains(path),
+                        named == shortfall.own_names.end() ? "" : named->second);
+  };
+  ASSIGN_OR_RETURN(const auto accepted,
+                   ReadAcceptedGaps(log, Condition::kPackagesIncomplete, last));
+  for (const auto& [package, paths] : shortfall.incomplete) {
+    ASSIGN_OR_RETURN(const auto lacked_then, LackedAtRecoveryPoint(log, package, recent));
+    for (const std::string& path : paths) {
+      ASSIGN_OR_RETURN(const bool is_accepted, IsAcceptedLack(log, last, accepted, package, path));
+      const bool changed =
+          shortfall.overwritten.contains(path) || recent.files.contains(DocumentItem(path));
+      if (is_accepted || (lacked_then.contains(path) && !changed)) {
+        MissingFiles& gaps = (is_accepted ? account->accepted : account->earlier)[package];
+        gaps.paths.insert(path);
+        ++gaps.count;
+      } else {
+        add(package, path);
+      }
+    }
+  }
+  for (const Spoiled& one : shortfall.spoiled) {
+    using enum Spoiled::Kind;
+    if (one.kind == kRows || one.kind == kReplaced) {
+      for (const std::string& path : one.files) add(one.package, path);
+    } else if (one.kind != kUnfit && one.package != kNoPackage) {  // no row names that file
+      account->proof = std::min(account->proof, FileProof::kPartial);
+    }
+  }
+  if (!shortfall.unfinished.empty() || !shortfall.unknown.empty() || !shortfall.erased.empty())
+    account->proof = FileProof::kNone;
+  return {};
+}
+
+// Adds the files of new rows that no package leads to, such as a vendor's licence, or a bid that
+// the mapping misses. Such a file is lost if none of its versions fits the row.
 Status AddMissingOutsidePackages(LogHistory* log, uint64_t last, const RecentUploads& recent,
                                  RecoveryAccount* account) {
   constexpr size_t kLookupsMax = 1'000;
   std::set<std::string> known;
-  for (const auto& [package, files] : account->missing)
-    known.insert(files.paths.begin(), files.paths.end());
+  for (const auto* list : {&account->missing, &account->earlier, &account->accepted}) {
+    for (const auto& [package, files] : *list) known.insert_range(files.paths);
+  }
   size_t lookups = 0;
-  for (const auto& [attachment, row] : recent.rows) {
+  for (const Attachment& row : std::views::values(recent.rows)) {
     const std::string& item = *row.document;
     const std::string path = ParseItem(item).key;
-    if (recent.files.contains(item) || !known.insert(path).second) continue;
+    const auto fits = [&row](const FileMarks& file) {
+      return !IsLack(CompareWithStated(file, MarksOf(row.stated)));
+    };
+    bool logged = recent.files.contains(item) && fits(recent.files.at(item));
+    if (logged || !known.insert(path).second) continue;
     if (++lookups > kLookupsMax) break;
-    bool logged = false;
-    RETURN_IF_ERROR(log->Versions({"", item, last}, [&](const LoggedVersion& one) {
-      logged = one.item == item;
+    const HistoryQuery versions{"", item, last, /*older=*/true, /*with_payload=*/true};
+    RETURN_IF_ERROR(log->Versions(versions, [&](const LoggedVersion& one) {
+      const Result<Document> file = DecodeDocument(one.payload);  // a deletion has none
+      logged = one.item == item && file.ok() && fits(MarksOf(*file));
       return !logged;
     }));
-    if (!logged) account->AddMissing(kNoPackage, path);
+    if (!logged) account->AddMissing(kNoPackage, path, /*overwritten=*/false, row.name);
   }
+  if (lookups > kLookupsMax) account->proof = std::min(account->proof, FileProof::kPartial);
   return {};
 }
 
@@ -199,6 +265,19 @@ Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
   return FindShortfall(log, scope, *captures);
 }
 
+Result<AcceptedGaps> ReadAcceptedGaps(LogHistory* log, Condition condition, uint64_t last) {
+  AcceptedGaps accepted;
+  const std::string key = AcceptanceKey(InfoOf(condition).id);
+  const HistoryQuery query{kNoPackage, kAcknowledgedPrefix, last, /*older=*/true,
+                           /*with_payload=*/true};
+  RETURN_IF_ERROR(log->Versions(query, [&](const LoggedVersion& one) {
+    if (!one.item.ends_with(key)) return true;
+    if (const auto consent = DecodeGapConsent(one.payload)) accepted.Add(*consent);
+    return true;
+  }));
+  return accepted;
+}
+
 Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope& scope,
                                             const Shortfall& shortfall) {
   RecoveryAccount account{.safe_until_us = scope.safe_until_us};
@@ -207,12 +286,15 @@ Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope&
     ASSIGN_OR_RETURN(const std::string mapping, StoredMappingAt(log, scope.as_of));
     TakeProofOfMapping(mapping, &account);
   }
-  TakeShortfall(shortfall, &account);
-  if (account.proof == FileProof::kNone) return account;
-  ASSIGN_OR_RETURN(const RecentUploads recent, ReadRecentUploads(log, scope));
-  if (scope.has_unassigned || recent.placed_by_path) account.proof = FileProof::kPartial;
+  ASSIGN_OR_RETURN(RecentUploads recent, ReadRecentUploads(log, scope));
+  if (scope.has_unassigned || recent.placed_by_path)
+    account.proof = std::min(account.proof, FileProof::kPartial);
   account.hashed = account.hashed && AreAllHashed(recent);
+  // Without a capture of the uploads, the log lacks files that SPSE had until the disaster.
+  const auto is_folder = [](const auto& one) { return one.name.starts_with(kDocumentsSources); };
+  if (std::ranges::none_of(scope.captures, is_folder)) recent.safe = 0;
   CachedLogHistory cached(log);
+  RETURN_IF_ERROR(TakeShortfall(&cached, scope.last, recent, shortfall, &account));
   RETURN_IF_ERROR(AddMissingOutsidePackages(&cached, scope.last, recent, &account));
   return account;
 }

@@ -2,7 +2,10 @@
 // find_account.h — computes the RecoveryAccount of one state of a log. Nodes and tools both ask
 // here, so they give the same account.
 //
-// The cost follows the records after the recovery point.
+// A file is lost in this disaster unless its gap was accepted, or it was missing at the recovery
+// point already. An overwritten file counts whatever its age, because that may be the disaster.
+//
+// The cost follows the records after the recovery point, and the packages that lack a file.
 //
 // Pure.
 #pragma once
@@ -14,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/health/conditions/gaps.h"
 #include "replicator/health/evidence/proof.h"
 #include "replicator/health/recovery/recovery_account.h"
 #include "replicator/plan/shortfall.h"
@@ -35,6 +39,10 @@ struct AccountScope {
 Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
                                  const std::map<std::string, bool>& packages,
                                  std::optional<CapturesAsOf> captures);
+
+// The gaps of this kind that a person has accepted up to the record `last`. All sites count,
+// because the office's own site may be lost.
+Result<AcceptedGaps> ReadAcceptedGaps(LogHistory* log, Condition condition, uint64_t last);
 
 // `shortfall` is that of the same state.
 Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope& scope,

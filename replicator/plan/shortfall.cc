@@ -20,11 +20,6 @@
 namespace kembar {
 namespace {
 
-std::string NameOfNeeded(const NeededDocument& document) {
-  if (document.item.empty()) return kAttachmentPrefix + document.table + "/" + document.number;
-  return ParseItem(document.item).key;
-}
-
 // Judges one package. A document is "lost" if no content in the log fits it, not even a later one.
 class InconsistencyFinder {
  public:
@@ -542,6 +537,11 @@ Status FindInPackages(LogHistory* log, const ShortfallScope& scope, const Captur
 }
 
 }  // namespace
+
+std::string NameOfNeeded(const NeededDocument& document) {
+  if (document.item.empty()) return kAttachmentPrefix + document.table + "/" + document.number;
+  return ParseItem(document.item).key;
+}
 
 Result<std::optional<uint64_t>> EndBeforeCut(LogHistory* log, uint64_t as_of) {
   ASSIGN_OR_RETURN(const uint64_t end, TransactionEndUpTo(log, as_of));

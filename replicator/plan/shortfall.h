@@ -78,6 +78,9 @@ struct Shortfall {
   std::map<std::string, std::string> own_names = {};  // what the application calls some of them
 };
 
+// The name under which the lists above have this document.
+std::string NameOfNeeded(const NeededDocument& document);
+
 // The record `as_of` may be inside a transaction, whose rows no restore brings. Then this returns
 // the end of the transaction before it.
 Result<std::optional<uint64_t>> EndBeforeCut(LogHistory* log, uint64_t as_of);

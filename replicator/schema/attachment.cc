@@ -211,6 +211,14 @@ NameId HolderOfNumber(std::string_view table, std::string_view number) {
   return IdOfName("number\n" + std::string(table) + "\n" + std::string(number));
 }
 
+NameId MarkOfNumber(std::string_view table, std::string_view number) {
+  return IdOfName(std::string(table).append("/").append(number));
+}
+
+NameId MarkOfFile(std::string_view item, uint64_t newest_version) {
+  return IdOfName(std::string(item).append("@").append(std::to_string(newest_version)));
+}
+
 NameId IdOfRow(std::string_view item, bool by_number) {
   return (IdOfName(item) & ~NameId{1}) | (by_number ? 1U : 0U);
 }

@@ -83,6 +83,10 @@ NameId IdOfName(std::string_view name);
 NameId HolderOfPackage(std::string_view package);
 NameId HolderOfNumber(std::string_view table, std::string_view number);
 
+// The marks of PackageInfo::lacks. Acknowledgements in the log name them, so they must not change.
+NameId MarkOfNumber(std::string_view table, std::string_view number);
+NameId MarkOfFile(std::string_view item, uint64_t newest_version);
+
 // A row may be in a package and have a number, too. Then it has two items. The last bit of its id
 // says which of them this is.
 NameId IdOfRow(std::string_view item, bool by_number);

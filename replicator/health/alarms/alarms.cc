@@ -91,6 +91,13 @@ class AlarmJudge {
     if (accepted_ == nullptr || accepted_->empty()) return alarms_.push_back(std::move(alarm));
     for (Alarm& part : accepted_->Split(alarm)) alarms_.push_back(std::move(part));
   }
+  // For a gap whose sentence counts its subjects. Null: there is none.
+  void RaiseForSubjects(Condition condition, const std::vector<std::string>* subjects) {
+    if (subjects == nullptr) return;
+    Alarm alarm{condition, {std::to_string(subjects->size())}};
+    alarm.subjects = *subjects;
+    RaiseUnlessAccepted(std::move(alarm));
+  }
   // Raises an alarm that lasts until a person at this site acknowledges it for this occasion.
   void RaiseUntilAcknowledged(const LogFacts& log, Condition condition, const std::string& value,
                               const std::string& occasion, Cause cause = {}) {
@@ -219,10 +226,9 @@ class AlarmJudge {
     } else {
       JudgeIncomplete(log);
     }
-    if (log.packages && log.packages->unassigned) {
-      Alarm alarm{Condition::kFilesUnassigned, {std::to_string(log.packages->unassigned->size())}};
-      alarm.subjects = *log.packages->unassigned;
-      RaiseUnlessAccepted(std::move(alarm));
+    if (log.packages) {
+      RaiseForSubjects(Condition::kFilesUnassigned, log.packages->unassigned.get());
+      RaiseForSubjects(Condition::kFilesMissing, log.packages->loose_lacks.get());
     }
     if (!log.began_empty.empty() && facts_.not_mounted.empty()) {
       RaiseUntilAcknowledged(log, Condition::kBeganEmpty, log.began_empty, facts_.node_uuid);

@@ -64,6 +64,8 @@ struct PackageCounts {
   bool outdated = false;  // records, documents or sites have changed since the count
   // A subject for each package whose rows lead to files that no rule assigns. Null: there is none.
   std::shared_ptr<const std::vector<std::string>> unassigned = {};
+  // A subject for each missing file that a row names, and that no package needs. Null: none.
+  std::shared_ptr<const std::vector<std::string>> loose_lacks = {};
 
   uint64_t all() const { return complete + incomplete + at_risk + unproven + arriving; }
 };

@@ -146,7 +146,7 @@ inline constexpr Effects kLogTakesNothing = {
 inline constexpr Effects kCaptureIsLate = {trait::kCaptureLag, {kNotCopied, kInitialSync}};
 inline constexpr Effects kCaptureIsStalled = {
     trait::kCaptureLag,
-    {kNotCopied, kInitialSync, kCaptureBlocked, kCaptureFails, kPackagesIncomplete}};
+    {kNotCopied, kInitialSync, kCaptureBlocked, kCaptureFails, kPackagesIncomplete, kFilesMissing}};
 // These can last for weeks, and hold only the recovery point back.
 inline constexpr Effects kPartIsLeftOut = {0, {kSourceStale}};
 

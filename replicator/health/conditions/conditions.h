@@ -96,6 +96,7 @@ enum class Condition : uint8_t {
   kBeingFilled,
   kPackagesIncomplete,
   kFilesUnassigned,
+  kFilesMissing,
   kQuotaNear,
   kQuotaFull,
   kNoSpace,

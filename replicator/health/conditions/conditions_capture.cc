@@ -7,6 +7,10 @@
 namespace kembar::condition_table {
 namespace {
 
+constexpr StepRow kDeletedByMistake = {
+    MsgPattern("a file or a folder was deleted from the disk by mistake"),
+    MsgPattern("bring it back"), At::kSpse,
+    "kembarctl restore documents --to {uploads} --path PATH{log}"};
 constexpr FixedList<StepRow, 7> kFindSilentAgent = {
     {MsgPattern("SPSE still works on its server"), kFindFault, At::kSpse, kTypeDoctor},
     {MsgPattern("this source has ended for good"), MsgPattern("retire it"), At::kSpse,
@@ -277,10 +281,7 @@ constexpr Row kCaptureRows[] = {
                         MsgPattern("bring the files on a disk"), At::kSite,
                         "kembarctl import contents DIR --at {site}{log}"}
                     .If(Only::kLackedHere),
-                StepRow{MsgPattern("a file or a folder was deleted from the disk by mistake"),
-                        MsgPattern("bring it back"), At::kSpse,
-                        "kembarctl restore documents --to {uploads} --path PATH{log}"}
-                    .If(Only::kLackedEverywhere),
+                kDeletedByMistake.If(Only::kLackedEverywhere),
                 kFolderMoved.If(Only::kLackedEverywhere), kShowPackage.If(Only::kLackedEverywhere),
                 EndIf(MsgPattern("nothing can bring it back, and the committee knows"))
                     .If(Only::kLackedEverywhere)}),
@@ -294,6 +295,16 @@ constexpr Row kCaptureRows[] = {
         .Acceptable()
         .Steps({Do(MsgPattern("add the missing rules"), At::kSpse,
                    "kembarctl mapping check /etc/kembar/spse-mapping.toml")}),
+    Row(kFilesMissing, "files-missing", kWarning, Layer::kCapture)
+        .Says(MsgPattern("{} {file is|files are} missing outside the packages"), {Field::kNumber})
+        .Means(MsgPattern(
+            "A row of the database names a file that is missing. No package leads to it, so it may "
+            "be a vendor's document, or a bid that the mapping misses."))
+        .Acceptable()
+        .Steps({Do(MsgPattern("see all their names"), At::kSite,
+                   "kembarctl --output json status{log}"),
+                kDeletedByMistake, kFolderMoved,
+                EndIf(MsgPattern("nothing can bring it back, and the committee knows"))}),
     Row(kNoPackages, "no-packages", kWarning, Layer::kCapture)
         .Says(MsgPattern("data is recorded, but none of it belongs to a tender package"))
         .Means(kMeaningOfNoPackages)

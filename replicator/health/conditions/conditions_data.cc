@@ -24,13 +24,14 @@ constexpr FixedList<StepRow, 7> kRebuildOrKeep = {
     {MsgPattern("the Head of LPSE gives them up"), MsgPattern("keep this database"), At::kSpse,
      kCloseIncident}};
 // The agent records nothing until a person has decided.
-constexpr Effects kDatabaseWaits = {trait::kCaptureLag,
-                                    {kNotCopied, kInitialSync, kCaptureBlocked, kCaptureFails,
-                                     kPackagesIncomplete, kStandbyAtLastGood, kRowsLost}};
-constexpr Effects kUploadsAreMissing = {
-    0,
-    {kSourceStale, kCaptureBlocked, kCaptureFails, kPackagesIncomplete, kStandbyAtLastGood},
-    {Cause::kFolderGone, Cause::kDeletionsHeld}};
+constexpr Effects kDatabaseWaits = {
+    trait::kCaptureLag,
+    {kNotCopied, kInitialSync, kCaptureBlocked, kCaptureFails, kPackagesIncomplete, kFilesMissing,
+     kStandbyAtLastGood, kRowsLost}};
+constexpr Effects kUploadsAreMissing = {0,
+                                        {kSourceStale, kCaptureBlocked, kCaptureFails,
+                                         kPackagesIncomplete, kFilesMissing, kStandbyAtLastGood},
+                                        {Cause::kFolderGone, Cause::kDeletionsHeld}};
 constexpr MsgPattern kFindServer =
     MsgPattern("find out where SPSE works now, and which server the bidders reach");
 constexpr MsgPattern kHasLeft = MsgPattern("that server is a copy, or SPSE has left it");
@@ -184,7 +185,7 @@ constexpr Row kDataRows[] = {
                Field::kNumber})
         .Means(kMeaningOfFilesLost)
         .Is(trait::kIncident | trait::kSpoilsNewest)
-        .Explains({0, {kSourceStale, kPackagesIncomplete, kStandbyAtLastGood}})
+        .Explains({0, {kSourceStale, kPackagesIncomplete, kFilesMissing, kStandbyAtLastGood}})
         .Steps(
             {kBrokenInto,
              StepRow{MsgPattern("rows were deleted by mistake"),
@@ -295,7 +296,7 @@ constexpr Row kDataRows[] = {
             "A bid has rows and files, but Kembar receives only one of the two. Either SPSE cannot "
             "write the other half, or it has moved to another database or folder, which has no "
             "second copy. The recovery point has gone back to before the first such bid."))
-        .Explains({0, {kPackagesIncomplete, kSourceStale}})
+        .Explains({0, {kPackagesIncomplete, kFilesMissing, kSourceStale}})
         .Steps(
             {kFindDatabase.If(Only::kNotForUploads), kDatabaseMoved.If(Only::kNotForUploads),
              kFindFolder.If(Only::kForUploads), kFolderMoved.If(Only::kForUploads),

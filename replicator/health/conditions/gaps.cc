@@ -2,6 +2,7 @@
 #include "replicator/health/conditions/gaps.h"
 
 #include <algorithm>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
@@ -11,6 +12,7 @@
 #include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/attachment.h"
+#include "replicator/text/file_names.h"
 
 namespace kembar {
 namespace {
@@ -42,7 +44,7 @@ std::string GapName(const Alarm& alarm, const std::string& subject) {
 Alarm WithOnly(Alarm alarm, std::vector<std::string> subjects) {
   if (alarm.subjects.size() <= subjects.size()) return alarm;
   alarm.subjects = std::move(subjects);
-  if (CountsPackages(alarm)) {
+  if (CountsPackages(alarm) || alarm.condition == Condition::kFilesMissing) {
     alarm.values = {std::to_string(SubjectNames(alarm.subjects).size())};
   } else if (alarm.condition == Condition::kTablesNotCaptured) {
     alarm.values = {SubjectsMsg(alarm.subjects, kNamesInNote).English()};
@@ -54,6 +56,10 @@ Alarm WithOnly(Alarm alarm, std::vector<std::string> subjects) {
 
 std::string MarkedSubject(std::string_view name, std::string_view mark) {
   return std::string(name) + kMarkBegins + std::string(mark);
+}
+
+std::string SubjectOfLack(std::string_view name, uint64_t mark) {
+  return MarkedSubject(name, std::format("{:x}", mark));
 }
 
 bool IsLackedHere(const std::string& subject) {
@@ -127,6 +133,8 @@ Msg NoteMsg(const Alarm& note, const PackageLabels& labels) {
     text +=
         ": " + SubjectsMsg(note.subjects, labels.empty() ? kNamesInNote : kTitlesInNote, labels);
   }
+  if (note.condition == Condition::kFilesMissing && !note.subjects.empty())
+    text += ": " + Msg::Plain(ShownPath(SubjectsMsg(note.subjects, kNamesInNote).English()));
   if (note.accepted_by.empty()) return text;
   return Msg("{}; accepted by {}: {}", {text, note.accepted_by, note.reason});
 }

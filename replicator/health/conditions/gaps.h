@@ -27,6 +27,8 @@ namespace kembar {
 inline constexpr std::string_view kLackedHere = "here";
 
 std::string MarkedSubject(std::string_view name, std::string_view mark);
+// For a package with one of PackageInfo::lacks, or for a file with the record of its deletion.
+std::string SubjectOfLack(std::string_view name, uint64_t mark);
 bool IsLackedHere(const std::string& subject);
 // The names without their marks, each once, in the given order.
 std::vector<std::string> SubjectNames(const std::vector<std::string>& subjects);

@@ -11,8 +11,8 @@ namespace condition_table {
 namespace {
 
 constexpr FixedList<StepRow, 7> kAskForLostFiles = {
-    Do(MsgPattern(
-           "ask again for the files that were lost in the takeover. This lists their packages"),
+    Do(MsgPattern("ask again for the files that were lost in the takeover. This lists the packages "
+                  "that lack files"),
        At::kSite, "kembarctl package list --state incomplete{log}"),
     EndIf(MsgPattern("nothing can bring it back, and the committee knows"))};
 

@@ -41,21 +41,25 @@ struct RecoveryAccount {
   int64_t rows_until_us = 0;  // that of the rows alone, which is never earlier; 0: not known
   FileProof proof = FileProof::kNone;
   bool hashed = false;  // the rows state hashes, so an older version of a file is noticed
-  // The files that rows need, and that are absent or differ from them. By package, or "-".
+  // What this disaster has lost: the files that rows need, and that are absent or differ from them.
+  // By package, or "-". A file of "-" may be a bid that the mapping misses, so it limits the proof.
   std::map<std::string, MissingFiles> missing = {};
+  // The other gaps of packages: those from before the recovery point, and the accepted ones.
+  std::map<std::string, MissingFiles> earlier = {}, accepted = {};
 
-  // Up to this time, the packages lack only what `missing` lists. 0: no such time is known.
+  // Up to this time, the packages lack only what these list. 0: no such time is known.
   int64_t CompleteUntilUs() const {
     return proof == FileProof::kFull ? rows_until_us : safe_until_us;
   }
   std::vector<std::string> Packages() const;  // those of `missing`, without "-"
+  uint64_t CountOf(const std::string& package) const;  // its files in all three lists
   // The packages with files that their owners must send again.
   std::vector<std::string> PackagesToAsk() const;
   void AddMissing(const std::string& package, const std::string& path, bool overwritten = false,
                   const std::string& own_name = {});
   void RemoveMissing(const std::string& path);
   // Keeps all packages and counts, but at most `names_max` paths, shared evenly. It keeps fewer
-  // own names.
+  // own names, and no name of an earlier or accepted gap.
   void LimitNames(size_t names_max);
   bool operator==(const RecoveryAccount&) const = default;
 };

@@ -2,6 +2,7 @@
 #include "replicator/health/recovery/recovery_text.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <string>
 
@@ -74,7 +75,9 @@ Msg PointOfAccountMsg(const RecoveryAccount& account, const RecoveryStyle& style
               : Msg("{} gets all data up to {}.", {who, until});
 }
 
-Msg CountOfLackingMsg(size_t tenders, bool exact, bool past) {
+Msg CountOfLackingMsg(size_t tenders, bool exact, bool past, bool has_earlier) {
+  if (tenders == 0 && exact && has_earlier)
+    return Msg("Apart from earlier gaps, no tender has lost a file.");
   if (tenders == 0 && exact)
     return past ? Msg("No tender lacked a file.") : Msg("No tender lacks a file.");
   if (tenders == 0) {
@@ -116,6 +119,18 @@ Msg EarlierVersionsMsg(const RecoveryAccount& account) {
 Msg JoinNonEmpty(std::vector<Msg> parts, std::string_view between) {
   std::erase_if(parts, [](const Msg& one) { return one.empty(); });
   return parts.empty() ? Msg() : Msg::Join(parts, between);
+}
+
+Msg EarlierGapsMsg(const RecoveryAccount& account, const PackageLabels& labels, size_t names_max) {
+  const std::vector<std::string> open(std::from_range, std::views::keys(account.earlier));
+  const Msg named = Msg("{} {tender|tenders} already lacked files at the recovery point: {}.",
+                        {CountMsg(open.size()), TendersMsg(open, labels, names_max)});
+  uint64_t files = 0;
+  for (const auto& [package, gaps] : account.accepted) files += gaps.count;
+  const Msg accepted =
+      Msg("{} earlier {gap was accepted, and is|gaps were accepted, and are} not counted.",
+          {CountMsg(files)});
+  return JoinNonEmpty({open.empty() ? Msg() : named, files == 0 ? Msg() : accepted}, " ");
 }
 
 Msg LackingListItem(const LackingTender& tender, bool past) {
@@ -167,7 +182,12 @@ RecoveryText DescribeRecovery(const RecoveryAccount& account, const PackageLabel
                            : Msg("What SPSE accepted after {} may be missing.", {until});
   }
   std::vector<PackageLabel> tenders = ByDeadline(account.Packages(), labels);
-  text.count = CountOfLackingMsg(tenders.size(), account.proof == FileProof::kFull, text.past);
+  text.earlier = EarlierGapsMsg(account, labels, style.earlier_max);
+  text.count = CountOfLackingMsg(tenders.size(), account.proof == FileProof::kFull, text.past,
+                                 !text.earlier.empty());
+  if (const uint64_t lost = account.CountOf(kNoPackage); lost > 0)
+    text.count +=
+        " " + Msg("At least {} lost {file has|files have} no known tender.", {CountMsg(lost)});
   text.unlisted = tenders.size() - std::min(tenders.size(), style.tenders_max);
   tenders.resize(tenders.size() - text.unlisted);
   if (account.missing.contains(kNoPackage)) tenders.push_back({kNoPackage});
@@ -186,6 +206,7 @@ Msg RecoveryLines(const RecoveryText& text, const Msg& lists_all) {
     lines += Msg("{} {tender is|tenders are} not shown.", {CountMsg(text.unlisted)}) + " " +
              lists_all + "\n";
   }
+  if (!text.earlier.empty()) lines += text.earlier + "\n";
   return text.doubts.empty() ? lines : lines + text.doubts + "\n";
 }
 
@@ -201,13 +222,14 @@ std::vector<Msg> ProofSentences(const RecoveryAccount& account, bool one_package
     sentences.push_back(Msg("Files of any age may be missing."));
     return sentences;
   }
+  const bool had_gaps = !account.earlier.empty() || !account.accepted.empty();
+  const bool lacks = !account.missing.empty() || (had_gaps && !one_package);
   if (account.proof == FileProof::kFull) {
-    sentences.push_back(Msg(CompleteRestPattern(!account.missing.empty(), one_package), {rows}));
+    sentences.push_back(Msg(CompleteRestPattern(lacks, one_package), {rows}));
   } else if (account.proof == FileProof::kPartial && !one_package) {
     sentences.push_back(
-        account.missing.empty()
-            ? Msg("All files that are linked to a package's rows have arrived.")
-            : Msg("All other files that are linked to a package's rows have arrived."));
+        lacks ? Msg("All other files that are linked to a package's rows have arrived.")
+              : Msg("All files that are linked to a package's rows have arrived."));
   }
   sentences.push_back(
       account.proof == FileProof::kNone

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // recovery_text.h — tells a RecoveryAccount to people. The takeover, `status`, the page and the
 // outage report all have the same parts in the same order: the recovery point, that later work may
-// be missing, how many tenders lack files, their list, and what is not proven.
+// be missing, how many tenders lack files, their list, the earlier gaps, and what is not proven.
 //
 // Pure.
 #pragma once
@@ -28,6 +28,7 @@ struct RecoveryStyle {
   int64_t taken_over_us = 0;  // for kAfterTakeover
   size_t tenders_max = kTendersListed;
   size_t files_max = 20;  // of each tender
+  size_t earlier_max = 5;  // of the tenders with earlier gaps
 };
 
 struct LackingTender {
@@ -41,6 +42,7 @@ struct RecoveryText {
   Msg count;                        // "at least" or "not known", unless the proof is full
   std::vector<LackingTender> list;  // the nearest deadline first, and "-" last
   size_t unlisted = 0;              // further tenders
+  Msg earlier;                      // the gaps from before the disaster; may be empty
   Msg doubts;                       // in short; may be empty
   bool past = false;
 };

@@ -346,6 +346,19 @@ TEST_F(GoldenScreens, ALowScreenHasBothSitesOrNoneAndCountsTheTendersThatItLeave
   EXPECT_EQ(listed, (std::set<size_t>{0, 1, 2}));
 }
 
+TEST_F(GoldenScreens, WhatTheAccountTellsIsNotRepeatedAsAlarms) {
+  Nodes nodes = Office({1, 30});
+  MissTwoBids(&nodes);
+  common::LogView view = SiteLost();
+  view.alarms.append_range(SeenAt("jambi", nodes).alarms);
+  Set("LINES", "50");
+  StatusRecovery recovery = RecoveryOfDisaster();
+  EXPECT_THAT(StatusText(view, recovery), Not(HasSubstr("packages are incomplete")));
+  // Somebody has accepted one gap, but not the site that raises this alarm.
+  recovery.account.accepted.insert(recovery.account.missing.extract(kSchool));
+  EXPECT_THAT(StatusText(view, recovery), HasSubstr("2 packages are incomplete"));
+}
+
 TEST_F(GoldenScreens, AGapThatBothSitesHaveAcceptedIsShownOnceAndGivesWayToTheTable) {
   Nodes nodes = Office({1, 30});
   for (client::NodeView& node : nodes) {

@@ -183,11 +183,15 @@ Result<MappingCheckReport> RunMappingCheck(Context* context, const MappingOption
     ASSIGN_OR_RETURN(
         const mapping::Mapping offered,
         mapping::Mapping::Parse(gap.files.empty() ? mapping.text() : gap.text, options.file));
+    // A script that types ahead has typed all that it will.
+    const client::Millis wait =
+        context->terminal.TypedAhead() ? client::Millis(0) : kLooseFilesWait;
     ASSIGN_OR_RETURN(const MappingAnswer answer,
                      AskAboutPackages(context->terminal, survey.get(), offered, gap.packages));
-    if (!answer.text.empty()) {
-      RETURN_IF_ERROR(ReplaceMapping(options.file, answer.text));
-      ASSIGN_OR_RETURN(const mapping::Mapping written, office::ReadMappingFile(options.file));
+    if (!answer.text.empty()) RETURN_IF_ERROR(ReplaceMapping(options.file, answer.text));
+    RETURN_IF_ERROR(AskAboutLooseFiles(context->terminal, survey.get(), options.file, wait));
+    ASSIGN_OR_RETURN(const mapping::Mapping written, office::ReadMappingFile(options.file));
+    if (written.text() != mapping.text()) {
       ASSIGN_OR_RETURN(found, office::FindingsOfMapping(survey.get(), written, has_uploads));
     }
     if (answer.verdict == MappingVerdict::kDifferent) {

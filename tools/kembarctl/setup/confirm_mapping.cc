@@ -2,11 +2,13 @@
 #include "tools/kembarctl/setup/confirm_mapping.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "node/service/files.h"
@@ -151,14 +153,16 @@ Result<MappingVerdict> AskExampleAndPackages(const Terminal& terminal, propose::
   return anew.value_or(answer.verdict);
 }
 
+void NoteUnproven() {
+  Note(
+      Msg("All files are copied, but packages are unproven until the rules are right. See "
+          "docs/reference/mapping.md."));
+}
+
 Status ConfirmPackages(const Terminal& terminal, propose::Survey* survey, const std::string& file) {
   ASSIGN_OR_RETURN(const MappingVerdict verdict, AskExampleAndPackages(terminal, survey, file));
   if (verdict == MappingVerdict::kSame) return {};
-  if (verdict == MappingVerdict::kDifferent) {
-    Note(
-        Msg("All files are copied, but packages are unproven until the rules are right. See "
-            "docs/reference/mapping.md."));
-  }
+  if (verdict == MappingVerdict::kDifferent) NoteUnproven();
   Note(Msg("To compare packages later, type: sudo kembarctl mapping check {}", {file}));
   return {};
 }
@@ -227,6 +231,38 @@ Status ReplaceMapping(const std::string& file, const std::string& text) {
   return office::RunToEnd({"systemctl", "reload", "kembar-agent"});
 }
 
+Status AskAboutLooseFiles(const Terminal& terminal, propose::Survey* survey,
+                          const std::string& file, client::Millis wait) {
+  if (!IsVerdictWord(terminal.TypedAhead().value_or("later"))) return {};  // for a later question
+  ASSIGN_OR_RETURN(const mapping::Mapping mapping, office::ReadMappingFile(file));
+  ASSIGN_OR_RETURN(const propose::MappingTrial trial, propose::TryMapping(survey, mapping));
+  if (trial.packages.empty()) return {};  // no package has a file
+  ASSIGN_OR_RETURN(const std::vector<std::string> all, survey->ListFiles());
+  std::set<std::string> loose(std::from_range, all);
+  for (const propose::PreviewPackage& package : trial.packages) {
+    for (const auto& [path, name] : package.files) loose.erase(path);
+  }
+  std::string word = "no";
+  if (!loose.empty()) {
+    Note(Msg("{} {file belongs|files belong} to no package, such as:", {CountMsg(loose.size())}));
+    const auto step = static_cast<ptrdiff_t>((loose.size() - 1) / kExampleNamesMax + 1);
+    for (const std::string& path : std::views::stride(loose, step))
+      NoteText("  " + PlainLine(path));
+    const Result<std::string> typed = terminal.Ask(
+        Msg("Is any of them a bid, or another file of a tender? Type yes or no, or Enter to skip"),
+        "", wait);
+    word = typed.ok() ? absl::AsciiStrToLower(*typed) : "";
+  }
+  const std::string line(propose::kBidsOutsidePackages);
+  const bool are_bids = word == "yes" || word == "ya";
+  if (are_bids) NoteUnproven();
+  if (mapping.text().contains(line) ? word != "no" && word != "tidak" : !are_bids) return {};
+  const std::string text =
+      are_bids ? line + mapping.text() : absl::StrReplaceAll(mapping.text(), {{line, ""}});
+  ASSIGN_OR_RETURN(const std::string marked, propose::MarkDoubtfulFiles(survey, text));
+  return ReplaceMapping(file, marked);
+}
+
 Status ConfirmProposal(const Terminal& terminal) {
   if (!terminal.CanAsk()) return {};
   ASSIGN_OR_RETURN(const common::AgentFile agent, common::ReadAgentFile(common::AgentFilePath()));
@@ -236,7 +272,8 @@ Status ConfirmProposal(const Terminal& terminal) {
   RETURN_IF_ERROR(ConfirmPackages(terminal, survey.get(), agent.mapping));
   ASSIGN_OR_RETURN(mapping, office::ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const std::string with_units, AskForUnits(terminal, survey.get(), mapping));
-  return with_units.empty() ? Status() : ReplaceMapping(agent.mapping, with_units);
+  if (!with_units.empty()) RETURN_IF_ERROR(ReplaceMapping(agent.mapping, with_units));
+  return AskAboutLooseFiles(terminal, survey.get(), agent.mapping, kLooseFilesWait);
 }
 
 }  // namespace kembar::ctl

@@ -5,6 +5,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -41,10 +42,17 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
                                        const mapping::Mapping* replaced = nullptr);
 // Rewrites a mapping file. If the agent of this server runs with it, the agent is reloaded.
 Status ReplaceMapping(const std::string& file, const std::string& text);
+// Shows a few files that the mapping in `file` gives to no package, and asks whether they are bids.
+// After a yes, all packages are unproven, until a no, or until each file has a package. Any other
+// answer, or none within `wait`, changes nothing.
+Status AskAboutLooseFiles(const Terminal& terminal, propose::Survey* survey,
+                          const std::string& file, client::Millis wait);
+// A script may not know that question, so it does not wait long.
+inline constexpr client::Millis kLooseFilesWait = std::chrono::minutes(1);
 // For the mapping that `protect` has just proposed. It asks for one tender (ask_example.h), and
 // then shows the packages. The mapping of that example needs a yes if it assigns fewer files. If
-// the person sees other files, the rules for files become doubtful. The work units come last
-// (ask_units.h).
+// the person sees other files, the rules for files become doubtful. The work units (ask_units.h)
+// and the files outside the packages come last.
 Status ConfirmProposal(const Terminal& terminal);
 
 }  // namespace kembar::ctl

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "replicator/health/conditions/gaps.h"
 #include "replicator/health/recovery/recovery_text.h"
 #include "replicator/log/epoch_history.h"
+#include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/file_names.h"
 #include "tools/common/status/log_view.h"
@@ -190,28 +192,34 @@ std::string AccountOfStatus(const common::LogView& view, const StatusRecovery& r
       .now_us = ReaderNowUs(),
       .taken_over_us = recovery.taken_over_us,
       .tenders_max = space.tenders};
-  if (space.is_cut) style.files_max = 2;
-  const PackageLabels labels = LabelSource::Ask(recovery.account.Packages());
-  RecoveryText text = DescribeRecovery(recovery.account, labels, style);
+  if (space.is_cut) style.files_max = style.earlier_max = 2;
+  std::vector<std::string> packages = recovery.account.Packages();
+  packages.append_range(std::views::keys(recovery.account.earlier));
+  RecoveryText text = DescribeRecovery(recovery.account, LabelSource::Ask(packages), style);
   if (!recovery.command.empty()) text.count = LateAccountMsg(recovery.command);
   return Say(RecoveryLines(text, Msg("See all: {}", {ReportCommand(view, recovery.site)})));
 }
 
-// The list of the account names the packages, so an alarm about just these does not.
-common::LogView WithoutListedSubjects(common::LogView view, const RecoveryAccount& account) {
-  for (std::vector<common::AlarmRow>* const rows : {&view.alarms, &view.notes}) {
-    for (common::AlarmRow& row : *rows) {
-      if (!row.alarm || row.alarm->condition != Condition::kPackagesIncomplete) continue;
-      std::vector<std::string> packages = SubjectNames(row.alarm->subjects);
-      std::ranges::sort(packages);
-      if (packages == account.Packages()) row.alarm->subjects.clear();
-    }
-  }
-  return view;
-}
-
 bool IsAcceptedGap(const common::AlarmRow& row) {
   return row.alarm && !row.alarm->accepted_by.empty();
+}
+
+// Whether the account tells of all files that this alarm or note is about. Each has one subject.
+bool IsToldByAccount(const common::AlarmRow& row, const RecoveryAccount& account) {
+  if (!row.alarm || row.alarm->subjects.empty()) return false;
+  if (row.alarm->condition == Condition::kFilesMissing && !IsAcceptedGap(row))
+    return row.alarm->subjects.size() <= account.CountOf(kNoPackage);
+  if (row.alarm->condition != Condition::kPackagesIncomplete) return false;
+  uint64_t told = 0;
+  for (const std::string& package : SubjectNames(row.alarm->subjects)) {
+    // An accepted gap must not hide a new loss of its package.
+    const uint64_t accepted =
+        account.accepted.contains(package) ? account.accepted.at(package).count : 0;
+    const uint64_t files = IsAcceptedGap(row) ? accepted : account.CountOf(package) - accepted;
+    if (files == 0) return false;
+    told += files;
+  }
+  return row.alarm->subjects.size() <= told;
 }
 
 // Each site accepts a gap for itself, but it is one gap.
@@ -498,8 +506,20 @@ std::string ReportCommand(const common::LogView& view, const std::string& site) 
 std::string StatusText(const common::LogView& given,
                        const std::optional<StatusRecovery>& recovery) {
   const std::vector<Situation> situations = common::SituationsIn(given);
-  const common::LogView view = recovery ? WithoutListedSubjects(given, recovery->account) : given;
+  // What the account tells is not repeated. If such an alarm is the verdict, it names nothing.
+  const auto is_told = [&](const auto& row) {
+    return recovery && IsToldByAccount(row, recovery->account);
+  };
+  common::LogView view = given;
+  std::erase_if(view.notes, is_told);
+  std::set<const common::AlarmRow*> told;
+  for (common::AlarmRow& row : view.alarms) {
+    if (!is_told(row)) continue;
+    told.insert(&row);
+    row.alarm->subjects.clear();
+  }
   Summary summary = Summarise(view, situations);
+  summary.quoted.merge(told);
   if (recovery) summary.recovery = recovery;
   const std::string verdict =
       SeverityWord(common::WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";

@@ -200,7 +200,8 @@ std::string WithDoubtfulFiles(std::string text, bool doubtful) {
   if (const size_t at = text.find(kDoubtfulFiles); at != std::string::npos)
     text.erase(at, std::min(text.find('\n', at), text.size()) + 1 - at);
   const size_t rest = text.find(kRestBegins);
-  if (doubtful) text.insert(rest == std::string::npos ? 0 : rest + kRestBegins.size(), line);
+  if (doubtful || text.contains(kBidsOutsidePackages))
+    text.insert(rest == std::string::npos ? 0 : rest + kRestBegins.size(), line);
   return text;
 }
 

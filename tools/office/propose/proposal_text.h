@@ -35,7 +35,13 @@ struct RuleMark {
 };
 // Puts doubtful rules in force, as confirmed ones: those with one of these marks, or all if null.
 std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks);
-// Adds or removes the line kDoubtfulFiles. WithDoubtful removes it with the last doubtful rule.
+// A mapping has this line after a person has said that files outside the packages belong to
+// tenders.
+inline constexpr std::string_view kBidsOutsidePackages =
+    "# Some files of tenders belong to no package. Add their rules, and run kembarctl mapping "
+    "check.\n";
+// Adds or removes the line kDoubtfulFiles. WithDoubtful removes it with the last doubtful rule. It
+// always stays beside kBidsOutsidePackages.
 std::string WithDoubtfulFiles(std::string text, bool doubtful);
 // Turns the rules of a proposal that give files to packages into doubtful ones.
 std::string WithoutFileRules(std::string_view text);

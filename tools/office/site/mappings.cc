@@ -13,6 +13,7 @@
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/login_errors.h"
 #include "tools/common/settings/agent_file.h"
+#include "tools/office/propose/proposal_text.h"
 #include "tools/office/site/live_survey.h"
 #include "tools/office/site/this_server.h"
 
@@ -125,6 +126,8 @@ Result<MappingFindings> FindingsOfMapping(propose::Survey* survey, const mapping
   ASSIGN_OR_RETURN(std::vector<Msg> doubts, propose::DoubtMapping(survey, mapping));
   ASSIGN_OR_RETURN(found.gap, propose::FindMappingGap(survey, mapping));
   if (!found.gap.files.empty()) doubts.push_back(found.gap.ToMsg());
+  if (mapping.text().contains(propose::kBidsOutsidePackages))
+    doubts.push_back(Msg("some files of tenders belong to no package"));
   for (const Msg& doubt : doubts) found.checks.push_back({"mapping", {}, {Code::kInvalid, doubt}});
   return found;
 }

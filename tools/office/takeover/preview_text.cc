@@ -2,6 +2,7 @@
 #include "tools/office/takeover/preview_text.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "node/service/language.h"
@@ -37,6 +38,7 @@ std::vector<std::string> PackagesOfOutcome(const RecoveryAccount& account,
                                            const restore::Losses& losses,
                                            const RepairCommands& repairs) {
   std::vector<std::string> packages = account.Packages();
+  packages.append_range(std::views::keys(account.earlier));
   for (const restore::Loss& loss : losses)
     packages.insert(packages.end(), loss.cost.packages.begin(), loss.cost.packages.end());
   if (!repairs.shortfall.contains("spoiled")) return packages;
@@ -67,16 +69,18 @@ Msg AccountText(const RecoveryAccount& account, const PackageLabels& labels,
 }
 
 restore::Losses BeyondAccount(restore::Losses losses, const RecoveryAccount& account) {
-  std::set<std::string> paths, packages;
-  for (const auto& [package, files] : account.missing) {
-    packages.insert(package);
-    paths.insert(files.paths.begin(), files.paths.end());
+  std::set<std::string> paths;
+  const auto is_told = [&account](const std::string& one) { return account.CountOf(one) > 0; };
+  for (const auto* list : {&account.earlier, &account.accepted, &account.missing}) {
+    for (const auto& [package, files] : *list) paths.insert_range(files.paths);
+    // The list of lost files does not say that one differs from its row, so that loss stays.
+    std::erase_if(losses, [&](const restore::Loss& one) {
+      const bool differs = one.kind == restore::LossKind::kMismatch && list != &account.missing;
+      return (differs || one.kind == restore::LossKind::kMissingFiles) && !one.subjects.empty() &&
+             std::ranges::includes(paths, one.subjects) &&
+             std::ranges::all_of(one.cost.packages, is_told);
+    });
   }
-  std::erase_if(losses, [&](const restore::Loss& one) {
-    return one.kind == restore::LossKind::kMissingFiles && !one.subjects.empty() &&
-           std::ranges::includes(paths, one.subjects) &&
-           std::ranges::includes(packages, one.cost.packages);
-  });
   return losses;
 }
 

@@ -9,6 +9,7 @@
 #include "replicator/health/conditions/gaps.h"
 #include "replicator/health/evidence/exclusions.h"
 #include "replicator/log/record.h"
+#include "replicator/plan/find_account.h"
 #include "replicator/plan/late_files.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/other_data.h"
@@ -222,20 +223,6 @@ class LossFinder {
     return {};
   }
 
-  // The gaps that a person has accepted at any site, because the office's own site may be lost.
-  Result<AcceptedGaps> ReadAccepted() const {
-    AcceptedGaps accepted;
-    const std::string key = AcceptanceKey(InfoOf(Condition::kTablesNotCaptured).id);
-    const HistoryQuery query{kNoPackage, kAcknowledgedPrefix, last(), /*older=*/true,
-                             /*with_payload=*/true};
-    RETURN_IF_ERROR(history_->Versions(query, [&](const LoggedVersion& one) {
-      if (!one.item.ends_with(key)) return true;
-      if (const auto consent = DecodeGapConsent(one.payload)) accepted.Add(*consent);
-      return true;
-    }));
-    return accepted;
-  }
-
   // The agent also names the tables that only await their copy. Those are kAwaitsCopy.
   bool OnlyAwaitsCopy(const std::string& subject) const {
     return plan_->database &&
@@ -252,7 +239,8 @@ class LossFinder {
       }
     }));
     if (gaps.empty()) return {};
-    ASSIGN_OR_RETURN(const AcceptedGaps accepted, ReadAccepted());
+    ASSIGN_OR_RETURN(const AcceptedGaps accepted,
+                     ReadAcceptedGaps(history_, Condition::kTablesNotCaptured, last()));
     for (const Alarm& gap : gaps) {
       for (Alarm& part : accepted.Split(gap)) {
         if (std::erase_if(part.subjects, std::bind_front(&LossFinder::OnlyAwaitsCopy, this)) > 0 &&

@@ -3,10 +3,11 @@
 # Tier: first
 # Subjects: office/propose
 """Nothing proves which column holds the numbers of files. Packages are unproven until a person at a terminal confirms
-the files of three of them. A part of the bids is in a table that inherits."""
+the files of three of them. A part of the bids is in a table that inherits. A file outside the packages is shown to
+that person, and raises a warning when it vanishes."""
 import os
 
-from cluster import main
+from cluster import main, wait_for
 from documents_case import read
 from pg_case import DATABASE
 from proposal_case import ProposalCase
@@ -65,6 +66,41 @@ class DoubtsTest(ProposalCase):
         self.assertEqual(self.files_of("paket/1"), self.application.needs["paket/1"])
         self.server.sql(DATABASE, "INSERT INTO tawaran_lama VALUES (99, 2, 99)")
         self.wait_incomplete({"paket/2"})
+
+    def test_files_outside_the_packages(self):
+        self.open(Unproven)
+        self.write("izin usaha.pdf", b"izin")
+        self.server.sql(DATABASE, "INSERT INTO isi VALUES (99, 'izin usaha.pdf', 'Izin.pdf')")
+        file = self.path("proposed.toml", self.mapping_command("propose").out)
+        done = self.answer(file, b"yes\n")
+        self.assertIn("1 file belongs to no package, such as:\n  izin usaha.pdf\nIs any of them a bid", done.stderr)
+        self.assertIn("The mapping fits", done.stdout)
+        confirmed = read(file).decode()
+        for keys in (b"yes\nyes\n", b"yes\n"):  # only a no takes the yes back
+            self.assertIn("some files of tenders belong to no package", self.answer(file, keys).stdout)
+        self.capture(read(file).decode(), "unproven")
+        self.assertIn("The mapping fits", self.answer(file, b"yes\nno\n").stdout)
+        self.assertEqual(read(file).decode(), confirmed)
+
+        def wait_missing(key, sites):
+            def told():
+                found = [one for one in self.cluster.status()[key] if one["id"] == "files-missing"]
+                self.assertTrue(all(one["subjects"] == ["izin%20usaha.pdf"] for one in found), found)
+                return {node for one in found for node in one["nodes"]} == sites
+            wait_for(f"{key} at {sites}", told, 90, poll_s=0.3)
+
+        for _ in range(2):  # an accepted gap does not cover a second loss
+            os.remove(os.path.join(self.uploads, "izin usaha.pdf"))
+            wait_missing("alarms", {"tebo", "jambi"})
+            self.assertIn("1 file is missing outside the packages: izin usaha.pdf", self.cluster.try_ctl("status").out)
+            self.cluster["jambi"].stop()
+            self.cluster["jambi"].start()
+            wait_missing("alarms", {"tebo", "jambi"})
+            self.cluster.ctl("acknowledge", "tebo", "--id", "files-missing", "--reason", "lost")
+            wait_missing("notes", {"tebo"})
+            self.write("izin usaha.pdf", b"izin")
+            wait_missing("alarms", set())
+            wait_missing("notes", set())
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@
 open afterwards is named, or lies after the stated time. No complete bid is called lost, and all outlets agree."""
 import collections
 import html
+import itertools
 import os
 import time
 
@@ -144,6 +145,54 @@ class RushTest(PgTest):
         for command, keys in (("takeover", {"recovery": account}), ("status", {"recovery": account}),
                               ("report", {"statement": stated})):
             assert_keys_kept(f"recovery of {command}", command, keys)
+
+    def test_the_list_has_what_this_disaster_has_lost(self):
+        """Beside an accepted gap and another old one, it loses one bid, and one file whose tender is not known."""
+        def add_gap(package):
+            self.tebo.server.sql(DATABASE, f"""
+                WITH file AS (INSERT INTO konten (jalur, ukuran) VALUES ('lama-{package}.rhs', 9) RETURNING id)
+                INSERT INTO penawaran (paket, konten) SELECT {package}, id FROM file""")
+            wait_for("the gap", lambda: any(f"paket/{package}" in one["subjects"] and "tebo" in one["nodes"]
+                                            for one in self.cluster.status()["alarms"]), 90, 0.5)
+
+        self.send(1, "lama.rhs")
+        add_page(self.cluster["jambi"])
+        self.office.start_split_agents()
+        wait_mirrored(self.cluster)
+        self.passwords = {name: self.cluster.ctl_json("account", "add", name, *units)["password"]
+                          for name, units in (("kepala", ["--all"]), ("pupr", ["--unit", "PUPR"]))}
+        add_gap(2)
+        self.cluster.ctl("acknowledge", "tebo", "--id", "packages-incomplete", "--reason", "lost in 2019")
+        add_gap(3)
+        self.send(1, "besar.rhs", LARGE_BYTES)
+        self.tebo.server.sql(DATABASE, "INSERT INTO konten (jalur, ukuran) VALUES ('tanpa-paket.rhs', 9)")
+        self.wait_arrived([self.send(1, "kecil.rhs")])
+        self.tebo.agent.stop()
+        self.cluster.wait_level()
+        self.cluster["tebo"].kill9()
+        self.office.files_agent.stop()
+        wait_for("the mirror to miss the primary", lambda: self.cluster.status().get("recovery") and
+                 self.cluster.ctl_json("report")["statement"]["cause"] == "primary-silent")
+
+        def assert_told(*texts):
+            count = (r"At least 1 tender lack(s|ed) files\. At least 1 lost file has no known tender\..*Jembatan.*"
+                     r"1 tender already lacked files at the recovery point: paket/3 Jalan \(PUPR\)\.")
+            for text in (*texts, self.cluster.ctl("status").out, self.cluster.ctl("report").out):
+                self.assertRegex(" ".join(text.split()), count + r" 1 earlier gap was accepted, and is not counted")
+                self.assertIn("tanpa-paket.rhs", text)
+                self.assertNotRegex(text, r"lama-\d|paket/2")
+            for name, path in itertools.product(self.passwords, ("/?lang=en", "/report?lang=en")):
+                page = " ".join(self.visit(name, path).split())
+                self.assertRegex(page, count)
+                self.assertNotIn("tanpa-paket", page)
+                self.assertEqual("gap was accepted" in page, name == "kepala")
+
+        assert_told()
+        done = self.cluster.ctl("--yes", *self.office.words(self.jambi, "--without", "tebo", "--owner", USER),
+                                seconds=120).out
+        assert_told(done)
+        self.assertIn("Ask again for the files that are missing in paket/1.", " ".join(done.split()))
+        self.assertNotIn("has not brought all data", self.visit("kepala", "/package?package=paket/2&lang=en"))
 
 
 if __name__ == "__main__":

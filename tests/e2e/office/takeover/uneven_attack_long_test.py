@@ -60,6 +60,10 @@ class UnevenAttackTest(GoodFilesCase):
         self.cluster["tebo"].start()
         before = len(self.incidents())
         self.jambi.agent.start(wait=False)
+        for site in ("jambi", "tebo"):
+            wait_for(f"{site} to miss the licence", lambda: any(
+                one["id"] == "files-missing" and site in one["nodes"] for one in self.cluster.status()["alarms"]), 90)
+            self.cluster.ctl("acknowledge", site, "--id", "files-missing", "--reason", "it never arrived")
         self.assert_becomes_safe(self.jambi, (*tebo.sums()[:2], files), before)
 
 

@@ -289,6 +289,54 @@ TEST_F(FindAccountTest, NewRowsOutsideThePackagesNameTheirFilesToo) {
   File("arrived", "1");
   for (const char* path : {"licence", "arrived", "old"}) Bid(kNoPackage, path);
   EXPECT_EQ(Account().missing, (Missing{{kNoPackage, {1, {"licence"}}}}));
+  EXPECT_EQ(Account().proof, FileProof::kPartial);
+
+  Bid(kNoPackage, "half", {.size = 9});
+  File("half", "1234");
+  AppendRecord({.source = kRows,
+                .package = kNoPackage,
+                .item = "row/s.vendor/1",
+                .documents = {DocumentItem("deed")}});
+  Put(kRows, TransactionItem(kRows, true));
+  Map(by_rows_ + std::string(kNoRowLeadsToFiles));
+  EXPECT_EQ(Account().missing, (Missing{{kNoPackage, {3, {"deed", "half", "licence"}}}}));
+}
+
+TEST_F(FindAccountTest, EarlierAndAcceptedGapsAreNoLossesOfTheDisaster) {
+  for (const char* path : {"accepted", "open", "again"}) Bid("p/1", path);
+  File("short", "1234");
+  Bid("p/2", "short", {.size = 9});
+  File("again", "it came back with another size");
+  Bid("p/1", "again", {.size = 9});
+  // The gaps as a node names them, before the last file came back.
+  Alarm alarm{Condition::kPackagesIncomplete};
+  for (const char* path : {"accepted", "again"})
+    alarm.subjects.push_back(SubjectOfLack("p/1", MarkOfFile(DocumentItem(path), 0)));
+  const Result<PackageInfo> second =
+      FindPackage(store_, {.log = kLog, .as_of = last_, .mark_lacks = true}, "p/2");
+  alarm.subjects.push_back(SubjectOfLack("p/2", second->lacks.at(0)));
+  Put("kembarctl/siti", AcknowledgedItem("tebo", AcceptanceKey("packages-incomplete")),
+      EncodeGapConsent({"siti", "lost in 2019", GapsOf(alarm)}));
+  scope_.safe_until_us = Report(kFiles);
+  Rush();
+  const RecoveryAccount account = Account();
+  EXPECT_EQ(account.missing, (Missing{{"p/1", {1, {"large"}}}}));
+  EXPECT_EQ(account.earlier, (Missing{{"p/1", {2, {"again", "open"}}}}));
+  EXPECT_EQ(account.accepted, (Missing{{"p/1", {1, {"accepted"}}}, {"p/2", {1, {"short"}}}}));
+  EXPECT_EQ(account.proof, FileProof::kFull);
+  EXPECT_EQ(RecoveryFromJson(RecoveryJson(account)), account);
+
+  scope_.captures.pop_back();  // nothing has copied the uploads, so SPSE may have had all of them
+  EXPECT_EQ(Account().earlier, Missing());
+}
+
+TEST_F(FindAccountTest, ARowThatCameJustBeforeItsFileIsNoEarlierGap) {
+  Bid("p/2", "large");
+  scope_.safe_until_us = Report(kFiles);
+  Put("agent/spse", kProgressPrefix + std::string(kFiles),
+      EncodeCaptureReport({.until_us = scope_.safe_until_us, .waits_for = "large"}));
+  Report(kRows);
+  EXPECT_EQ(Account().missing, (Missing{{"p/2", {1, {"large"}}}}));
 }
 
 TEST_F(FindAccountTest, TheRecordOfATakeoverKeepsTheAccountAndStaysSmall) {

@@ -188,6 +188,8 @@ const std::map<Condition, NodeCause>& LogCauses() {
        [](auto* node, auto*) { node->logs[kLogId].packages = {.incomplete = 2}; }},
       {Condition::kFilesUnassigned,
        [](auto* node, auto*) { node->logs[kLogId].packages = {.unassigned = kOneSubject}; }},
+      {Condition::kFilesMissing,
+       [](auto* node, auto*) { node->logs[kLogId].packages = {.loose_lacks = kOneSubject}; }},
       {Condition::kQuotaNear,
        [](auto* node, auto*) {
          node->logs[kLogId].space = {.bytes = 81 << 20, .quota_bytes = 100 << 20};

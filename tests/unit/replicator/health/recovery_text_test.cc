@@ -17,7 +17,6 @@ RecoveryAccount AccountOfRush(FileProof proof) { return {100'000'000, 200'000'00
 TEST(RecoveryTextTest, OnlyAFullProofGivesAnExactCount) {
   const auto count = [](FileProof proof, int tenders, RecoveryStage stage = {}) {
     RecoveryAccount account = AccountOfRush(proof);
-    account.AddMissing(kNoPackage, "licence");
     for (int i = 0; i < tenders; ++i) account.AddMissing("paket/" + std::to_string(i), "bid");
     return DescribeRecovery(account, {}, {.stage = stage}).count.English();
   };
@@ -30,6 +29,32 @@ TEST(RecoveryTextTest, OnlyAFullProofGivesAnExactCount) {
   }
 }
 
+TEST(RecoveryTextTest, ALostFileWithoutATenderMakesTheCountALowerBound) {
+  RecoveryAccount account = AccountOfRush(FileProof::kFull);
+  account.AddMissing(kNoPackage, "bid");
+  EXPECT_EQ(
+      DescribeRecovery(account, {}, {}).count.English(),
+      "It is not known how many tenders lack files. At least 1 lost file has no known tender.");
+  account.AddMissing("paket/1", "bid");
+  EXPECT_THAT(DescribeRecovery(account, {}, {}).count.English(),
+              ::testing::StartsWith("At least 1 tender lacks files."));
+}
+
+TEST(RecoveryTextTest, EarlierGapsAreToldApartWithTheOpenTendersFirst) {
+  RecoveryAccount account = AccountOfRush(FileProof::kFull);
+  account.earlier = {{"paket/1", {1}}, {"paket/2", {1}}, {"paket/3", {2}}};
+  account.accepted = {{"paket/4", {24}}, {"paket/5", {1}}};
+  const PackageLabels labels = {{"paket/3", {"paket/3", "73", "Jalan", "PU", 20}}};
+  const RecoveryText text = DescribeRecovery(account, labels, {.earlier_max = 2});
+  EXPECT_THAT(RecoveryLines(text, {}).English(),
+              ::testing::HasSubstr("Apart from earlier gaps, no tender has lost a file.\n"
+                                   "3 tenders already lacked files at the recovery point: 73 Jalan "
+                                   "(PU); paket/1 and 1 more. "
+                                   "25 earlier gaps were accepted, and are not counted.\n"));
+  EXPECT_THAT(AskBiddersMsg(account, 0).English(),
+              ::testing::Not(::testing::HasSubstr("Ask again")));
+}
+
 TEST(RecoveryTextTest, TheNearestDeadlineComesFirstAndALongListEndsWithItsRest) {
   RecoveryAccount account = AccountOfRush(FileProof::kFull);
   for (const char* package : {kNoPackage, "paket/1", "paket/2", "paket/3", "paket/4"})
@@ -38,7 +63,7 @@ TEST(RecoveryTextTest, TheNearestDeadlineComesFirstAndALongListEndsWithItsRest) 
                                 {"paket/4", {"paket/4", "74", "Obat\n", "RSUD", 10}}};
   const RecoveryText text = DescribeRecovery(account, labels, {.tenders_max = 3});
   EXPECT_THAT(RecoveryLines(text, Msg::Plain("ALL")).English(),
-              ::testing::ContainsRegex("4 tenders lack files.\n"
+              ::testing::ContainsRegex("At least 4 tenders lack files. At least 1 lost [^\n]*\n"
                                        "74  Obat[^\n]*RSUD.\n    paket/4 lacks bid\n"
                                        "73  Jalan .PU.\n    paket/3 lacks bid\n"
                                        "paket/1 lacks bid\nOutside the packages: bid\n"
