@@ -49,29 +49,6 @@ std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const RocksDatabase& db
   return files;
 }
 
-bool IsShort(const std::pair<const std::string, rocksdb::BlobMetaData>& file) {
-  std::error_code error;
-  const uintmax_t bytes = std::filesystem::file_size(file.first, error);
-  return error || bytes < file.second.blob_file_size;
-}
-
-// The packs that lack bytes which the index covers.
-std::set<PackId> ShortPacks(const ChunkIndex& index, const PackStore& packs) {
-  std::map<PackId, uint64_t> local;
-  for (const PackInfo& pack : packs.ListLocal()) local[pack.id] = pack.bytes;
-  std::set<PackId> found;
-  for (const IndexedPack& pack : index.Packs()) {
-    const auto here = local.find(pack.id);
-    const bool gone = here == local.end();
-    if (gone ? packs.has_remote() : here->second >= pack.bytes) continue;
-    found.insert(pack.id);
-    if (pack.wasteful) continue;  // it was being deleted, or its damage is known
-    LogError("file_damaged error=\"pack {} {}\"", PackPath(pack.id),
-             gone ? "is missing" : "has a wrong size");
-  }
-  return found;
-}
-
 std::vector<HashedChunk> HashEachChunk(std::span<const std::string_view> chunks,
                                        std::vector<Digest>* digests) {
   std::vector<HashedChunk> hashed;
@@ -88,6 +65,7 @@ struct BlobStore::Parts {
   Status OpenIndex(const BlobStoreOptions& options);
   Status OpenPacks(const BlobStoreOptions& options, BlobStore* store);
   Status MayLose(Family family);
+  void Suspect(const std::set<PackId>& found) EXCLUDES(mutex);
   // Whether a file was rescued, and the chunks of this log were not read since.
   bool IsUnchecked(const std::string& log) const EXCLUDES(mutex);
   // kFull: after this many more bytes, less than `reserve` would be free.
@@ -158,7 +136,7 @@ Status BlobStore::Parts::OpenIndex(const BlobStoreOptions& options) {
   // A rescue before a crash may have concerned any family.
   if (files->has_lost()) RETURN_IF_ERROR(MayLose(Family::kChunkSizes));
   // Missing and truncated blob files are found at once, before the scrub comes to them.
-  if (std::ranges::any_of(BlobFilesOf(*db), IsShort)) files->CheckBlobFiles();
+  RETURN_IF_ERROR(files->CheckSizes());
   rocksdb::WriteBatch first;
   if (options.wrap_packs) PackRecovery::MarkUnlisted(*db, &first);
   Status loaded;
@@ -213,16 +191,24 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
   for (const PackId& pack : index->DamagedPacks()) {
     if (checks->Awaits(pack.log)) recovery->ReadAgain(pack);
   }
-  std::set<PackId> found = ShortPacks(*index, *packs);
-  for (const PackId& pack : found) index->MarkWasteful(pack);
+  Suspect(checks->ShortPacks());
   RETURN_IF_ERROR(writer->Resume());
   if (!packs->has_remote()) {
     const Status read = recovery->Run([left = kPiecesAtOpen]() mutable { return left-- > 0; });
     if (read.code() != Code::kCancelled) RETURN_IF_ERROR(read);
   }
-  const MutexLock lock(&mutex);
-  short_packs = std::move(found);
   return {};
+}
+
+// EndDoubts then reads their chunks, and sets the lost ones aside.
+void BlobStore::Parts::Suspect(const std::set<PackId>& found) {
+  for (const PackId& pack : found) {
+    // A pack that is wasteful already was being deleted, or its damage is known.
+    if (index->MarkWasteful(pack))
+      LogError("file_damaged error=\"pack {} is missing or too short\"", PackPath(pack));
+    const MutexLock lock(&mutex);
+    short_packs.insert(pack);
+  }
 }
 
 // ---- Storing and reading -----------------------------------------------------------------------
@@ -414,12 +400,11 @@ Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
   parts_->checked.clear();
   // A rescue during this check has raised `doubts`, and then the doubt stays.
   parts_->doubts.compare_exchange_strong(doubts, 0);
-  parts_->short_packs.clear();
   return {};
 }
 
 Status BlobStore::EndDoubts(const std::function<bool()>& go_on) {
-  if (parts_->doubts != 0) return CheckAll(go_on);
+  if (parts_->doubts != 0) RETURN_IF_ERROR(CheckAll(go_on));
   if (parts_->recovery->pending()) RETURN_IF_ERROR(parts_->recovery->Run(go_on));
   MutexLock lock(&parts_->mutex);
   const std::set<PackId> suspects = parts_->short_packs;
@@ -430,8 +415,12 @@ Status BlobStore::EndDoubts(const std::function<bool()>& go_on) {
   };
   RETURN_IF_ERROR(parts_->checks->CheckEach({}, is_suspect, go_on));
   lock.Lock();
-  parts_->short_packs.clear();
+  for (const PackId& pack : suspects) parts_->short_packs.erase(pack);  // more may have come
   return {};
+}
+
+void BlobStore::CheckPackSizes(PackId* after, size_t most) {
+  parts_->Suspect(parts_->packs->FindShort(after, most));
 }
 
 Result<size_t> BlobStore::CheckSome(std::string* after, size_t bytes_max) {

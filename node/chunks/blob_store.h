@@ -176,8 +176,7 @@ class BlobStore {
   // was repaired since. Empty: there was none, or an earlier call has returned it.
   std::string TakeDamage(const std::string& log, const Digest& digest);
   // True when damaged files were found, so that chunks may be missing that count as held. It stays
-  // true until EndDoubts or CheckAll has read them all. They end the doubt of one log after the
-  // other.
+  // true until EndDoubts has read them all. That ends the doubt of one log after the other.
   bool doubtful() const;
   bool doubtful(const std::string& log) const;
   // True while packs are read for the index. Chunks may be here that count as missing.
@@ -194,6 +193,9 @@ class BlobStore {
   // Reads the chunks after the cursor `*after`, about `bytes_max` of them, and advances it.
   // The cursor is empty at the beginning and at the end. Returns the bytes that were read.
   Result<size_t> CheckSome(std::string* after, size_t bytes_max);
+  // Looks for local packs that are gone or too short, as PackStore::FindShort does. These make the
+  // store doubtful.
+  void CheckPackSizes(PackId* after, size_t most);
   // The chunks that were set aside as damaged, and have not come again. This survives a restart.
   std::set<blob::ChunkId> Damaged() const;
   uint64_t FailedChecks() const;  // as in Stats, which costs more

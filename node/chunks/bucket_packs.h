@@ -74,6 +74,9 @@ class BucketPacks final : public PackStore {
   Status DeleteLog(const std::string& log) override;
   std::vector<PackInfo> ListLocal() const override { return local_->ListLocal(); }
   uint64_t LocalBytes() const override { return local_->LocalBytes(); }
+  std::set<PackId> FindShort(PackId* after, size_t most) override {
+    return local_->FindShort(after, most);
+  }
   bool has_remote() const override { return true; }
   Result<std::vector<PackInfo>> ListRemote() override;
   Result<std::string> ReadTable(const PackId& pack, uint64_t pack_bytes) override;

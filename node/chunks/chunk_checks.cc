@@ -2,6 +2,7 @@
 #include "node/chunks/chunk_checks.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 #include "node/chunks/local_packs.h"
@@ -159,6 +160,18 @@ Status ChunkChecks::SetAside(const ChunkId& chunk, PackRead how, std::string* co
 }
 
 // ---- Many chunks -------------------------------------------------------------------------------
+
+std::set<PackId> ChunkChecks::ShortPacks() const {
+  std::map<PackId, uint64_t> local;
+  for (const PackInfo& pack : packs_->ListLocal()) local[pack.id] = pack.bytes;
+  std::set<PackId> found;
+  for (const IndexedPack& pack : index_->Packs()) {
+    const auto here = local.find(pack.id);
+    const bool gone = here == local.end();
+    if (gone ? !packs_->has_remote() : here->second < pack.bytes) found.insert(pack.id);
+  }
+  return found;
+}
 
 Status ChunkChecks::CheckEach(const std::string& prefix,
                               const std::function<bool(const HeldChunk&)>& wanted,

@@ -45,6 +45,8 @@ class ChunkChecks {
   std::set<blob::ChunkId> Damaged() const;
   uint64_t failed_checks() const { return failed_checks_; }
 
+  // The packs that lack bytes which the index covers, as far as the store of packs lists them.
+  std::set<PackId> ShortPacks() const;
   // Reads the chunks whose keys have this prefix and that `wanted` accepts. kCancelled: `go_on`
   // returned false. Any other error is the first one that does not concern a single chunk.
   Status CheckEach(const std::string& prefix, const std::function<bool(const HeldChunk&)>& wanted,

@@ -93,6 +93,7 @@ class LocalPacks final : public PackStore {
 
   // The rename is the commit point. It is idempotent: a pack that is sealed or gone is no error.
   Status Seal(const PackId& pack) override {
+    CheckSize(pack);
     const std::string path = OpenPath(pack);
     const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
     if (!file.ok() && errno != ENOENT) return PackNotOpened(path);
@@ -127,12 +128,14 @@ class LocalPacks final : public PackStore {
     return read;
   }
 
+  // The pack leaves the list first, so that CheckSize does not take its deletion for a loss.
   Status Delete(const PackId& pack) override {
+    CheckSize(pack);
+    Forget(pack);
     for (const std::string& path : {OpenPath(pack), SealedPath(pack)}) {
       if (::unlink(path.c_str()) != 0 && errno != ENOENT)
         return SystemError(Msg("delete {}", {path}));
     }
-    Forget(pack);
     const std::string folder = FolderPath(pack.log);
     return ::access(folder.c_str(), F_OK) == 0 ? SyncDirectory(folder) : Status();
   }
@@ -164,6 +167,19 @@ class LocalPacks final : public PackStore {
   uint64_t LocalBytes() const override {
     const MutexLock lock(&mutex_);
     return bytes_;
+  }
+
+  std::set<PackId> FindShort(PackId* after, size_t most) override {
+    for (size_t checked = 0; checked < most; ++checked) {
+      MutexLock lock(&mutex_);
+      const auto next = files_.upper_bound(*after);
+      *after = next == files_.end() ? PackId() : next->first;
+      if (next == files_.end()) break;
+      lock.Unlock();
+      CheckSize(*after);
+    }
+    const MutexLock lock(&mutex_);
+    return std::exchange(short_, {});
   }
 
  private:
@@ -222,6 +238,24 @@ class LocalPacks final : public PackStore {
     if (older.number != 0) DropFromCache(SealedPath(older));
   }
 
+  // Notes a pack whose file is shorter than it was written, or cannot be found. Seal and Delete
+  // call this too: a pack on its way to a bucket must not leave the list with an unnoticed loss.
+  void CheckSize(const PackId& pack) {
+    MutexLock lock(&mutex_);
+    const uint64_t written = files_.contains(pack) ? files_.at(pack).bytes : 0;
+    lock.Unlock();  // the disk may hang
+    uint64_t found = 0;
+    // In this order, one of the two is found although the pack is being sealed.
+    for (const std::string& path : {OpenPath(pack), SealedPath(pack)}) {
+      if (struct stat facts = {}; ::stat(path.c_str(), &facts) == 0)
+        found = std::max(found, static_cast<uint64_t>(facts.st_size));
+    }
+    lock.Lock();
+    if (found >= written || !files_.contains(pack)) return;
+    bytes_ -= std::exchange(files_.at(pack).bytes, found) - found;
+    short_.insert(pack);
+  }
+
   void Note(const PackInfo& pack) {
     const MutexLock lock(&mutex_);
     File& file = files_[pack.id];
@@ -238,6 +272,7 @@ class LocalPacks final : public PackStore {
   mutable Mutex mutex_;
   std::map<PackId, File> files_ GUARDED_BY(mutex_);
   uint64_t bytes_ GUARDED_BY(mutex_) = 0;
+  std::set<PackId> short_ GUARDED_BY(mutex_);  // FindShort has not returned them yet
   PackId last_sealed_ GUARDED_BY(mutex_);
 };
 

@@ -16,6 +16,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -73,6 +74,11 @@ class PackStore {
   // The packs on this machine, sorted by name, and their size together. These two do no I/O.
   virtual std::vector<PackInfo> ListLocal() const = 0;
   virtual uint64_t LocalBytes() const = 0;
+
+  // Compares the sizes of up to `most` local packs with their files. It begins after `*after`, and
+  // advances that; it is PackId() at the beginning and at the end. Returns the packs that have lost
+  // bytes, or are gone, although their owner has not deleted them. Each loss is returned once.
+  virtual std::set<PackId> FindShort(PackId* /*after*/, size_t /*most*/) { return {}; }
 
   // Whether a sealed pack may exist although ListLocal does not name it.
   virtual bool has_remote() const { return false; }

@@ -24,6 +24,10 @@ constexpr int64_t kDamagedDocumentsMs = 1'000;
 // Naming reads the whole index, so it gets only this share of the time.
 constexpr int64_t kNamingPauseFactor = 10;
 constexpr size_t kSurveyBytes = size_t{4} << 20;
+constexpr int64_t kSizesEveryMs = 30'000;
+// That is 30,000 packs in a minute, or nearly 2 TB. So a large hub takes longer, and pays no more.
+constexpr size_t kPacksInTurn = 100;
+constexpr size_t kPacksInTurnAfterDamage = 2'000;
 
 bool HasAll(const IndexRanges& set, const IndexRanges& part) {
   return std::ranges::all_of(
@@ -41,6 +45,10 @@ void Repairs::Stop() {
   stopping_ = true;
   answers_.Stop();
   thread_.Stop();
+}
+
+std::array<DatabaseRescue*, 3> Repairs::Databases() const {
+  return {&store_->log_files(), &store_->index_files(), &blobs_->files()};
 }
 
 Repairs::Log& Repairs::LogOf(const std::string& log) {
@@ -69,6 +77,7 @@ void Repairs::Load() {
     count = 1;
   }
   count_ = count + (store_->TakeReplacedIndex() ? 1 : 0);
+  shown_count_ = count;
   for (const std::string& log : engine_->Logs()) {
     gaps_unknown_.insert(log);
     if (ledgers_->FirstUnreadable(log) != 0) LogOf(log).reread = true;
@@ -93,7 +102,7 @@ void Repairs::CheckOwnFile() {
 Status Repairs::CheckFiles() {
   const ReadThrottle unlimited = [this](size_t) { return !stopping_; };
   std::string found;
-  for (DatabaseRescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
+  for (DatabaseRescue* one : Databases()) {
     std::string cursor;
     do {
       ASSIGN_OR_RETURN(cursor, one->CheckNext(cursor, unlimited));
@@ -140,6 +149,7 @@ void Repairs::Turn() {
   Note(TakeSuspects());
   Note(FindDocuments());
   Publish();
+  CheckSizes();
   if (!must_survey_) Note(Save());  // a sound file would keep the next start from surveying
   for (auto& [name, log] : logs_) Note(RepairRecords(name, &log));
   for (auto& [name, log] : logs_) Note(Name(name, &log));
@@ -151,11 +161,24 @@ void Repairs::Turn() {
   });
   const bool whole = logs_.empty() && gaps_unknown_.empty() && files().empty();
   if (std::exchange(has_evidence_, !whole) && whole) {
-    for (DatabaseRescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
-      one->DropEvidence();
-    }
+    for (DatabaseRescue* one : Databases()) one->DropEvidence();
   }
   thread_.After(builds ? std::chrono::milliseconds(0) : kRepairTurn, [this] { Turn(); });
+}
+
+// Whatever has destroyed one file may have destroyed others. So new damage begins a pass at once,
+// and counts as repaired only after that pass, and after the packs that it has found were read.
+void Repairs::CheckSizes() {
+  const bool continues = sized_to_ != PackId();
+  const bool begins = !continues && (MonoMs() >= sizes_at_ms_ || count_before_sizes_ != count_);
+  if (begins) {
+    sizes_at_ms_ = MonoMs() + kSizesEveryMs;
+    count_before_sizes_ = count_;
+    for (DatabaseRescue* one : Databases()) Note(one->CheckSizes());
+  }
+  const size_t most = shown_count_ == count_ ? kPacksInTurn : kPacksInTurnAfterDamage;
+  if (begins || continues) blobs_->CheckPackSizes(&sized_to_, most);
+  if (sized_to_ == PackId() && !blobs_->doubtful()) shown_count_ = count_before_sizes_;
 }
 
 Status Repairs::RescueFiles() {
@@ -467,17 +490,14 @@ void Repairs::Publish() {
 }
 
 std::string Repairs::files() const {
-  const DatabaseRescue& of_log = store_->log_files();
-  const DatabaseRescue& of_index = store_->index_files();
-  const DatabaseRescue& of_chunks = blobs_->files();
-  for (const DatabaseRescue* one : {&of_log, &of_index, &of_chunks}) {
+  for (const DatabaseRescue* one : Databases()) {
     if (std::string trouble = one->trouble(); !trouble.empty()) return trouble;
   }
-  if (of_log.has_lost() || must_survey_)
+  if (store_->log_files().has_lost() || must_survey_)
     return Msg("all records are read, to find out what is lost").English();
-  if (of_chunks.has_lost())
+  if (blobs_->files().has_lost())
     return Msg("all documents are read, to find out what is lost").English();
-  return of_index.has_lost() ? Msg("the index is made again").English() : "";
+  return store_->index_files().has_lost() ? Msg("the index is made again").English() : "";
 }
 
 LogDamage Repairs::DamageOf(const std::string& log) const {

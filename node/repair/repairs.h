@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // repairs.h — repairs the corruption that was found on this node's disk.
 //
-//   1. The stores note what a reader, a compaction or the scrub could not read.
+//   1. The stores note what a reader, a compaction or the scrub could not read. Twice a minute,
+//      this class also looks for files that are gone or too short, which needs no reading.
 //   2. A damaged file is rescued (node/store/rescue.h). That turns its bad blocks into gaps.
 //   3. A RecordRepairer (replicator/core/record_repairer.h) fills a gap with records of another
 //      node. A damaged chunk counts as missing, and comes like any other. The index is made again.
@@ -12,6 +13,7 @@
 // Thread-safety: every method from any thread; Start and Stop by one.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -87,7 +89,8 @@ class Repairs {
   // See CatchUpReader::IsLostFn.
   bool IsLost(const std::string& peer, const std::string& log, uint64_t index) const;
   std::string files() const;  // the damaged files that are not repaired yet; empty: none
-  uint64_t count() const { return count_; }  // how often this directory had damage
+  // How often this directory had damage, after which all its files were looked at again.
+  uint64_t count() const { return shown_count_; }
 
  private:
   // A log that has damage, or had some recently.
@@ -107,10 +110,12 @@ class Repairs {
     IndexRanges records;
   };
 
+  std::array<DatabaseRescue*, 3> Databases() const;
   // These run on the thread of `thread_`.
   Log& LogOf(const std::string& log);
   void Load();
   void Turn();
+  void CheckSizes();
   Status RescueFiles();
   bool BuildIndex();  // true: it has more to do
   void TakeGapsOfIndex();
@@ -135,7 +140,7 @@ class Repairs {
   DocumentLedgers* const ledgers_;
   std::atomic<bool> stopping_ = false;
   std::atomic<bool> must_survey_ = false;  // DATA/damage was lost, so all records must be read
-  std::atomic<uint64_t> count_ = 0;
+  std::atomic<uint64_t> count_ = 0, shown_count_ = 0;
 
   // Only the thread of `thread_` uses these.
   std::map<std::string, Log> logs_;
@@ -146,6 +151,9 @@ class Repairs {
   int64_t report_at_ms_ = 0;
   int64_t documents_at_ms_ = 0;
   uint64_t failed_checks_ = 0;
+  PackId sized_to_;  // the cursor of a pass of CheckSizes
+  int64_t sizes_at_ms_ = 0;
+  uint64_t count_before_sizes_ = 0;
   bool has_evidence_ = true;  // copies of damaged files may be on the disk
 
   mutable Mutex mutex_;

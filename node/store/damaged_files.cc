@@ -162,6 +162,7 @@ rocksdb::Status CheckOnDisk(const DatabaseFile& file, const ReadThrottle& thrott
   }
   if (error) return rocksdb::Status::IOError(file.path, error.message());
   if (bytes != file.bytes) return rocksdb::Status::Corruption(file.path + " has a wrong size");
+  if (!throttle) return {};
   DropFromCache(file.path);
   if (!file.is_table()) {
     const Fd fd(::open(file.path.c_str(), O_RDONLY | O_CLOEXEC));

@@ -33,6 +33,7 @@ std::map<std::string, DatabaseFile> FilesOf(const RocksDatabase& db);
 
 // Reads a table from the disk, and checks every block. Of a blob file it checks only the size and
 // both ends, because each chunk in it is checked against its own name. Aborted: `throttle` said so.
+// Without a `throttle`, it checks only the size, and reads nothing.
 rocksdb::Status CheckOnDisk(const DatabaseFile& file, const ReadThrottle& throttle);
 
 // Gives the file its right size, with zeros where bytes are missing or cannot be read. A file that

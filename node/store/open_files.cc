@@ -5,6 +5,7 @@
 #include <bit>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "node/service/fd.h"
@@ -52,9 +53,10 @@ class OpenFiles::File final : public rocksdb::FSWritableFileOwnerWrapper {
       : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), owner_(owner) {
     UpdateOwner();
   }
+  // RocksDB closes a write-ahead log that it still needs, so that is checked until it is deleted.
   ~File() override {
     const MutexLock lock(&owner_->mutex_);
-    owner_->files_.erase(path_);
+    if (!path_.ends_with(".log")) owner_->files_.erase(path_);
   }
 
   using FSWritableFileOwnerWrapper::Append;
@@ -90,6 +92,14 @@ rocksdb::IOStatus OpenFiles::NewWritableFile(const std::string& path,
   return status;
 }
 
+rocksdb::IOStatus OpenFiles::DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                                        rocksdb::IODebugContext* debug) {
+  MutexLock lock(&mutex_);
+  files_.erase(path);
+  lock.Unlock();
+  return target()->DeleteFile(path, options, debug);
+}
+
 std::map<std::string, OpenFiles::Appended> OpenFiles::Now() const {
   const MutexLock lock(&mutex_);
   return files_;
@@ -98,6 +108,8 @@ std::map<std::string, OpenFiles::Appended> OpenFiles::Now() const {
 Status OpenFiles::Check(const ReadThrottle& throttle) const {
   std::string piece(kOpenFileReadBytes, '\0');
   for (const auto& [path, written] : Now()) {
+    std::error_code error;
+    if (!throttle && std::filesystem::file_size(path, error) >= written.bytes && !error) continue;
     DropFromCache(path);
     const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     if (!fd.ok() && errno != ENOENT) return SystemError(Msg("cannot open {}", {path}));
@@ -107,7 +119,7 @@ Status OpenFiles::Check(const ReadThrottle& throttle) const {
       const ssize_t got = ::read(fd.get(), piece.data(), wanted);
       if (got <= 0) break;
       found.Add(std::string_view(piece).substr(0, static_cast<size_t>(got)));
-      if (!throttle(static_cast<size_t>(got)))
+      if (throttle && !throttle(static_cast<size_t>(got)))
         return {Code::kCancelled, Msg("the node is stopping")};
     }
     if (fd.ok() && found.bytes == written.bytes && found.sum == written.sum) continue;

@@ -33,8 +33,11 @@ class OpenFiles final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override;
 
-  // Reads these files and the file CURRENT from the disk. kCorrupt names a damaged one.
+  // Reads these files and the file CURRENT from the disk. kCorrupt names a damaged one. Without a
+  // `throttle`, it reads only CURRENT, and looks at the sizes of the others.
   Status Check(const ReadThrottle& throttle) const;
 
  private:

@@ -107,19 +107,29 @@ void DatabaseRescue::Suspect(const std::string& name, const rocksdb::Status& why
   ++found_;
 }
 
+// The index has no write-ahead log, and is made again if it cannot be opened.
+Status DatabaseRescue::CheckOpenFiles(const ReadThrottle& throttle) {
+  if (db_->families().contains(Family::kItems)) return {};
+  Status open = db_->CheckOpenFiles(throttle);
+  if (open.code() != Code::kCorrupt) return open;
+  Suspect(kOpenFilesName, rocksdb::Status::Corruption(open.message()));
+  return {};
+}
+
+Status DatabaseRescue::CheckSizes() {
+  for (const auto& [name, file] : FilesOf(*db_)) {
+    const rocksdb::Status checked = CheckOnDisk(file, nullptr);
+    if (IsDamage(checked)) Suspect(name, checked);
+  }
+  return CheckOpenFiles(nullptr);
+}
+
 Result<std::string> DatabaseRescue::CheckNext(const std::string& after,
                                               const ReadThrottle& throttle) {
   const std::map<std::string, DatabaseFile> files = FilesOf(*db_);
   const auto next = files.upper_bound(after);
   if (next == files.end()) {
-    // The index has no write-ahead log, and is made again if it cannot be opened.
-    const Status open =
-        db_->families().contains(Family::kItems) ? Status() : db_->CheckOpenFiles(throttle);
-    if (open.code() == Code::kCorrupt) {
-      Suspect(kOpenFilesName, rocksdb::Status::Corruption(open.message()));
-    } else if (!open.ok()) {
-      return open;
-    }
+    RETURN_IF_ERROR(CheckOpenFiles(throttle));
     return std::string();
   }
   const rocksdb::Status checked = CheckOnDisk(next->second, throttle);

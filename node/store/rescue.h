@@ -40,6 +40,8 @@ class DatabaseRescue {
   // end it reads the files that are still written, and returns the empty name. Damage is no error
   // here: it shows in trouble(). kCancelled: `throttle` said so.
   Result<std::string> CheckNext(const std::string& after, const ReadThrottle& throttle);
+  // Finds the files that are missing or have lost their end, without reading the others.
+  Status CheckSizes();
   // Checks the ends of all blob files. Drops their contents from the kernel's cache.
   void CheckBlobFiles();
   // Rescues the files in which a check, a reader or a compaction has met damage. True: it has
@@ -62,6 +64,7 @@ class DatabaseRescue {
 
  private:
   void Suspect(const std::string& name, const rocksdb::Status& why);
+  Status CheckOpenFiles(const ReadThrottle& throttle);
   void CheckSuspects() REQUIRES(running_);
   Status RescueFile(const std::string& name);
   Status RescueTable(const DatabaseFile& table);

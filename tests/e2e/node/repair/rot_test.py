@@ -4,6 +4,7 @@
 # Subjects: node/store
 """A disk damages records and documents. The node finds that by itself, raises an alarm, and mends them from the other
 site. If no site has a good copy, everything else stays readable."""
+import glob
 import hashlib
 import os
 import time
@@ -32,6 +33,20 @@ class Rot(RotCase):
         self.cluster.ctl("--yes", "acknowledge", "jambi")
         wait_for("the warning to end", lambda: "disk-repaired" not in self.alarms(self.jambi))
         self.assertIn("disk-repaired", self.alarms(self.tebo))
+
+    def test_a_running_node_finds_deleted_files_without_reading_them(self):
+        self.start_office(records=4, scrub_every_s=604_800)
+        pack, = glob.glob(f"{self.jambi.data}/blobs/packs/*/*.pack")
+        os.remove(pack)
+        for path in glob.glob(f"{self.tebo.data}/*.sst") + glob.glob(f"{self.tebo.data}/MANIFEST-*"):
+            os.remove(path)
+        for node in self.cluster:
+            self.wait_own_alarm(node, "disk-repaired")  # its deadline is the promised minute
+        self.cluster.stop()
+        for node in self.cluster:
+            node.start()
+            self.assertEqual(self.read_all(node), "right")
+            node.stop()
 
     def test_damage_that_nobody_can_mend_is_an_alarm_at_both_sites(self):
         self.start_office(records=6)

@@ -312,6 +312,24 @@ TEST_F(BlobPacksTest, AnOpenPackThatIsCutOrDeletedTakesNoFurtherChunks) {
   }
 }
 
+TEST_F(BlobPacksTest, ARunningStoreFindsPacksThatAreGoneOrCut) {
+  Fill(14);
+  fs::resize_file(Pack(1), 15'000);
+  fs::remove(Pack(3));  // the open one
+  fs::remove(Pack(0));
+  PackId after;
+  store_->CheckPackSizes(&after, 1);
+  EXPECT_TRUE(store_->doubtful());
+  ASSERT_OK(store_->EndDoubts(GoOn));
+  EXPECT_EQ(store_->Damaged().size(), 4u);
+  store_->CheckPackSizes(&after, 100);
+  EXPECT_EQ(after, PackId());
+  ASSERT_OK(store_->EndDoubts(GoOn));
+  EXPECT_EQ(Held(14), "----h---hhhh--");
+  store_->CheckPackSizes(&after, 100);
+  EXPECT_FALSE(store_->doubtful());
+}
+
 TEST_F(BlobPacksTest, APackThatIsPutBackIsReadAgain) {
   Fill(5);
   const fs::path pack = Pack(0);

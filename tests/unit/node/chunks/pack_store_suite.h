@@ -152,9 +152,27 @@ TYPED_TEST_P(PackStoreSuite, APackCanBeReadWhileItGrowsAndIsSealed) {
   EXPECT_EQ(this->Listed().size(), kPacks);
 }
 
+TYPED_TEST_P(PackStoreSuite, APackThatGrowsMovesOrIsDeletedIsNotShort) {
+  std::atomic<bool> writing = true;
+  std::thread checker([&] {
+    for (PackId after; writing;)
+      EXPECT_THAT(this->packs_->FindShort(&after, 9), ::testing::IsEmpty());
+  });
+  for (uint64_t number = 1; number <= 40; ++number) {
+    EXPECT_EQ(this->Append({"tebo", number}, 0, {"first"}), Code::kOk);
+    EXPECT_EQ(this->Append({"tebo", number}, 5, {"second"}), Code::kOk);
+    EXPECT_OK(this->packs_->Seal({"tebo", number}));
+    EXPECT_OK(number % 3 == 0 ? this->packs_->DeleteLog("tebo")
+                              : this->packs_->Delete({"tebo", number - 1}));
+  }
+  writing = false;
+  checker.join();
+}
+
 REGISTER_TYPED_TEST_SUITE_P(PackStoreSuite, AnOpenPackGrowsAlsoAfterARestart,
                             OnlyTheEndOfAnOpenPackCanBeWritten, RangesAreReadUpToTheEnd,
                             SealingAndDeletingMayBeRepeated, ADeletedLogTakesOnlyItsOwnPacksAlong,
-                            APackCanBeReadWhileItGrowsAndIsSealed);
+                            APackCanBeReadWhileItGrowsAndIsSealed,
+                            APackThatGrowsMovesOrIsDeletedIsNotShort);
 
 }  // namespace kembar

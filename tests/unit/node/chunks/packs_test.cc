@@ -35,6 +35,19 @@ TEST(LocalPacksTest, NoNameOfALogLeavesTheDirectory) {
   EXPECT_TRUE(LocalPackMaker::Open(dir.path() + "/packs")->ListLocal() == packs->ListLocal());
 }
 
+TEST(LocalPacksTest, ALossIsKeptWhenItsPackLeavesTheList) {
+  const TempDir dir;
+  const auto packs = *OpenLocalPacks(dir.path() + "/packs");
+  for (const uint64_t number : {1U, 2U})
+    ASSERT_OK(packs->Append({"tebo", number}, 0, std::vector<std::string_view>{"bytes"}));
+  std::filesystem::remove_all(dir.path() + "/packs/tebo");
+  ASSERT_OK(packs->Seal({"tebo", 1}));
+  ASSERT_OK(packs->Delete({"tebo", 2}));  // as after its upload to a bucket
+  PackId after;
+  EXPECT_EQ(packs->FindShort(&after, 9), (std::set<PackId>{{"tebo", 1}, {"tebo", 2}}));
+  EXPECT_EQ(packs->LocalBytes(), 0u);
+}
+
 TEST(LocalPacksTest, AListingChangesNothingAndHidesNoError) {
   const TempDir dir;
   const std::string folder = dir.path() + "/packs";

@@ -185,7 +185,7 @@ TEST_F(LedgersTest, WithoutItsFilesTheStoreOfChunksClaimsNothingUntilItIsChecked
   Restart([&] { RemovePacks(blob_dir()); });
   ASSERT_TRUE(blobs_->doubtful());
   EXPECT_EQ(ledgers_->Documents("log").checked_to, 0u);
-  ASSERT_OK(blobs_->CheckAll([] { return true; }));
+  ASSERT_OK(blobs_->EndDoubts([] { return true; }));
   EXPECT_EQ(ledgers_->Documents("log").checked_to, a);
   EXPECT_THAT(Missing(), ElementsAre(a));
 }

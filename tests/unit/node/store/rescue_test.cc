@@ -268,6 +268,20 @@ TEST_F(Rescued, FilesThatAreReadOnlyAtTheStartAreRenewedBeforeThat) {
   }
 }
 
+TEST_F(Rescued, AFileThatIsGoneOrCutIsFoundByItsSize) {
+  for (const char* name : {".sst", ".log", "MANIFEST", "CURRENT"}) {
+    for (const bool gone : {false, true}) {
+      SCOPED_TRACE(name);
+      Fill();
+      Append(Puts(1));
+      const std::string file = File(name);
+      gone ? static_cast<void>(fs::remove(file)) : fs::resize_file(file, 12);
+      ASSERT_OK(store_->log_files().CheckSizes());
+      EXPECT_THAT(store_->log_files().trouble(), ::testing::HasSubstr(file));
+    }
+  }
+}
+
 TEST_F(Rescued, SoundFilesAreNotSuspectedWhileTheyAreWritten) {
   std::atomic<bool> writing = true;
   std::thread writer([&] {
@@ -279,6 +293,7 @@ TEST_F(Rescued, SoundFilesAreNotSuspectedWhileTheyAreWritten) {
   });
   for (std::string place; writing;) {
     place = *store_->log_files().CheckNext(place, [](size_t) { return true; });
+    EXPECT_OK(store_->log_files().CheckSizes());
   }
   writer.join();
   EXPECT_EQ(store_->log_files().TakeFinding(), "");
