@@ -70,9 +70,9 @@ record_copy() {
   done
   [ -z "$excluded" ] || note needs "Fix the tables that are not captured, or list them under exclude in agent.toml."
   first_copy_seconds=$((SECONDS - begin))
-  # Other parts of the report tell of incomplete packages, and of a trial without files. A sample leaves out the
+  # Other parts of the report tell of incomplete packages, and of a trial with one source. A sample leaves out the
   # files outside the packages.
-  alarms=$(alarms_of '[a-z-]+' | sed -E '/^[{]"id":"(packages-incomplete|files-missing|no-documents)"/d')
+  alarms=$(alarms_of '[a-z-]+' | sed -E '/^[{]"id":"(packages-incomplete|files-missing|no-documents|no-database)"/d')
   note_alarms <<<"$alarms"
   stored_bytes=$(bytes_in "$dir/jambi/data")
 }

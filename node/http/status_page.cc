@@ -500,8 +500,7 @@ class StatusPage : HtmlPage {
     }
     if (name == "source" && holds && !verdict_.captures_nothing) return {};
     const std::tuple<std::string_view, MsgPattern, MsgPattern> findings[] = {
-        {"source", MsgPattern("data has been recorded"),
-         MsgPattern("no data has been recorded yet")},
+        {"source", MsgPattern("data has been recorded"), MsgPattern("no data is being recorded")},
         {"sites", MsgPattern("the other site holds it all"),
          MsgPattern("the newest data is perhaps at one site only")},
         {"packages", MsgPattern("the packages are counted"),

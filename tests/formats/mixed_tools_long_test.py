@@ -134,6 +134,8 @@ class MixedTools(NotifyCase, DocumentsCase):
                 one["item"].startswith("progress/") and datetime.datetime.fromisoformat(one["time"]) > now
                 for one in self.cluster.records()), 120)
             self.cluster.wait_level()
+            if daemon is not self.agent:
+                self.cluster.accept_lack(at=daemon.name)  # the old node has not missed the database
             self.wait_only_alarms(*LASTING)
             self.assertEqual(self.new_mail(notifier, code=1), [], f"after the upgrade of {daemon.name}")
 

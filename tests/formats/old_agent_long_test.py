@@ -25,6 +25,7 @@ class OldAgentTest(DocumentsCase):
         self.write("paket/1/a.pdf", b"isi")
         with using(programs_of("b027521b")):
             agent = self.start_agent(cluster, "canary_every_s = 1")
+        cluster.accept_lack()
         self.assertLess(self.safe_until(cluster), time.time() - 300)
         agent.terminate()
         upgraded = time.time()

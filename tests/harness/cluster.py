@@ -12,6 +12,7 @@ deadline; the error then names the condition and what was seen last.
 """
 import base64
 import ctypes
+import functools
 import json
 import os
 import random
@@ -291,6 +292,16 @@ class Agent(Daemon):
         return self.write_sections(cluster, f'[postgres]\nname = "{self.name}"\ndsn = "{dsn}"\n{postgres}', agent)
 
 
+def accept_lack(ctl, site, alarm="no-database"):
+    """A person of this site accepts that the office has only one source, as soon as the site raises that alarm. Only
+    then can it be Safe. `ctl` runs kembarctl for the office's log, with --yes and --output json."""
+    def accepted():
+        done = ctl("acknowledge", site, "--id", alarm, "--reason", "this office has one source")
+        return done.code == 0 and done.json()["acknowledged"]
+
+    wait_for(f"{site} to accept {alarm}", accepted)
+
+
 class Cluster:
     """Several nodes with one log."""
 
@@ -360,6 +371,11 @@ class Cluster:
         """The status as JSON; None if no node answers."""
         done = self.try_ctl("--output", "json", "--log", self.log, "status", node=node)
         return done.json() if done.out.strip() else None
+
+    def accept_lack(self, alarm="no-database", at=None):
+        """At all sites, or at the node `at`."""
+        for name in [at] if at else self.nodes:
+            accept_lack(functools.partial(self.try_ctl, "--yes", "--output", "json", "--log", self.log), name, alarm)
 
     def node_status(self, name):
         status = self.status()

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A hub and its offices, set up by `init` and `invite`, with certificates and agents."""
+import functools
 import os
 import pathlib
 import re
 
-from cluster import Agent, program, run, wait_for
+from cluster import Agent, accept_lack, program, run, wait_for
 from init_case import InitCase
 from notify_case import MailServer, NotifyCase
 
@@ -53,7 +54,7 @@ class ProvinceCase(InitCase):
         (folder / name).write_bytes(os.urandom(size))
 
     def record(self, office, sections="", mapping=""):
-        """Starts the agent for the uploads, and for what `sections` name."""
+        """Starts the agent for the uploads, and for what `sections` name. Both sites accept the lack of a database."""
         office.agent = Agent("spse", office.folder)
         self.addCleanup(office.agent.stop)
         office.agent.config_path = f"{office.folder}/agent.toml"
@@ -64,6 +65,8 @@ class ProvinceCase(InitCase):
                      f'[documents]\nname = "file_prod"\ndir = "{office.uploads}"\nmapping = "mapping.toml"\n'
                      '[tls]\ncertificate = "agent-spse.pem"\nauthorities = "authorities.pem"\n')
         office.agent.start()
+        for site in () if "[postgres]" in sections else (office, self.hub):
+            accept_lack(functools.partial(site.ctl, "--log", office.name), site.name)
         return office
 
     def safe_at_hub(self):

@@ -18,7 +18,8 @@ SILENT = "node-silent needed-node-silent "
 NO_ROOM = APART + "no-room log-stopped peer-trouble "
 INCIDENT = "rows-vanished rows-lost database-made-anew standby-at-last-good"
 CALLED_FOR = {
-    "first copy": alarms(may=BEHIND + "first-copy no-documents standby-filling standby-empty sink-fails"),
+    "first copy": alarms(may=BEHIND + "first-copy no-documents no-database standby-filling standby-empty "
+                                      "sink-fails"),
     "init": alarms("no-notifier", lasting="no-notifier"),  # nobody has entered receivers
     "thin line": alarms(may=BEHIND),
     "cut line": alarms("stalled no-primary", APART),

@@ -2,6 +2,7 @@
 #include "replicator/health/alarms/alarms.h"
 
 #include <algorithm>
+#include <format>
 #include <span>
 #include <utility>
 
@@ -48,6 +49,30 @@ bool IsBeingFilled(const NodeFacts& node, const LogFacts& log) {
 // records may end them, so it leaves their alarms to the primary, and says that it is catching up.
 bool ReadsOldReports(const LogFacts& log) {
   return log.role == Role::kMirror && log.state == LogState::kCatchingUp && log.in_sync_ms_ago < 0;
+}
+
+// A log that has ever had a capture needs both a database and uploads that are not retired. A
+// person can accept the lack of one. That does not cover a source which is retired afterwards.
+std::vector<Alarm> LackingSourceAlarms(const std::vector<SourceSeen>& sources) {
+  struct Half {
+    std::string live, retired;
+  } rows, files;
+  for (const SourceSeen& one : sources) {
+    const bool is_database = one.source.starts_with(kDatabaseSources);
+    if (!is_database && !one.source.starts_with(kDocumentsSources)) continue;
+    Half& half = is_database ? rows : files;
+    if (one.retired) half.retired += std::format(" {}@{}", one.source, one.index);
+    if (!one.retired) half.live = one.source;
+  }
+  if (rows.live.empty() != files.live.empty()) {
+    const std::string live = rows.live + files.live;
+    const Half& lacking = rows.live.empty() ? rows : files;
+    return {{.condition = rows.live.empty() ? Condition::kNoDatabase : Condition::kNoDocuments,
+             .values = {live},
+             .subjects = {MarkedSubject("", live + lacking.retired)}}};
+  }
+  if (!rows.live.empty() || (rows.retired.empty() && files.retired.empty())) return {};
+  return {{Condition::kNothingCaptured}};
 }
 
 class AlarmJudge {
@@ -236,7 +261,8 @@ class AlarmJudge {
     RaiseAll(DamageAlarms(facts_, log));
     JudgeQuota(log.space);
     if (!log.followed || ReadsOldReports(log)) return;
-    if (log.packages) JudgeCoverage(log, *log.packages);
+    if (log.packages) JudgeCoverage(*log.packages);
+    RaiseAll(LackingSourceAlarms(log.sources));
     const bool holds_packages = log.packages && log.packages->all() > 0;
     RaiseAll(DrillAlarms(log.drills, holds_packages, facts_.wall_us));
     for (const ArchiveReport& one : log.archives) RaiseAll(ArchiveAlarms(one, facts_.wall_us));
@@ -278,7 +304,7 @@ class AlarmJudge {
   }
 
   // With a missing or wrong mapping, all data is at both sites, but no package tells of it.
-  void JudgeCoverage(const LogFacts& log, const PackageCounts& counts) {
+  void JudgeCoverage(const PackageCounts& counts) {
     if (counts.all() == 0) {
       if (counts.loose_rows + counts.loose_documents > 0) Raise(Condition::kNoPackages);
       return;
@@ -287,12 +313,6 @@ class AlarmJudge {
     if (rows >= kLooseRowsPercent) Raise(Condition::kLooseRows, {std::to_string(rows)});
     const uint64_t files = PercentOf(counts.loose_documents, counts.documents);
     if (files >= kLooseDocumentsPercent) Raise(Condition::kLooseDocuments, {std::to_string(files)});
-    std::string database;
-    for (const SourceSeen& source : log.sources) {
-      if (source.source.starts_with(kDocumentsSources)) return;
-      if (source.source.starts_with(kDatabaseSources) && !source.retired) database = source.source;
-    }
-    if (!database.empty()) RaiseUntilAcknowledged(log, Condition::kNoDocuments, database, database);
   }
 
   void JudgeSource(const LogFacts& log, const SourceSeen& source) {

@@ -88,6 +88,8 @@ class SafetyJudge {
 
   void JudgeSources() {
     const LogProof& proof = facts_.proof;
+    if (const Alarm* const ended = FindAlarmOf(facts_.alarms, {Condition::kNothingCaptured}))
+      return AddFailed("source", 0, *ended);
     // The log has neither a capture nor a record with data, or this site cannot see them yet.
     if (proof.captures.empty() && proof.last_record_us == 0) {
       if (const Alarm* const unknown = FindAlarmOf(facts_.alarms, {Condition::kIndexBuilding})) {
@@ -228,7 +230,8 @@ std::optional<int64_t> StaleRecoveryPoint(const LogVerdict& verdict, bool cut_of
     return !one.ok && (one.name.starts_with("capture/") || (one.name == "sites" && !alone));
   };
   const bool old = !verdict.captures_nothing && std::ranges::any_of(verdict.evidence, is_old);
-  if (!cut_off && !old) return std::nullopt;
+  const bool ended = FindAlarmOf(verdict.reasons, {Condition::kNothingCaptured}) != nullptr;
+  if (!cut_off && !old && !ended) return std::nullopt;
   return verdict.safe_until_us;
 }
 
@@ -281,7 +284,10 @@ std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language 
 }
 
 std::string SafeUntilSentence(const LogVerdict& verdict, int64_t now_us, Language language) {
-  if (verdict.safe_until_us == 0) return {};
+  const Alarm* const lack =
+      FindAlarmOf(verdict.reasons,
+                  {Condition::kNoDocuments, Condition::kNoDatabase, Condition::kNothingCaptured});
+  if (verdict.safe_until_us == 0 || lack != nullptr) return {};
   return Fill(PatternIn(language, MsgPattern("Data up to {} is safe in {}.")),
               {TimestampText(verdict.safe_until_us, now_us, language),
                TextIn(language, InSites(verdict.mirrors))});

@@ -81,7 +81,8 @@ PartProof NotifierProof(const std::string& site, int64_t ran_us, const std::vect
 // The verdict in one sentence, without the severity and the full stop: "all tender data up to
 // 13:56:04 WIB is stored in Tebo and in Jambi", or else the worst reason.
 std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language language);
-// "Data up to 13:56:04 WIB is safe in Jambi." Empty: no recovery point is known.
+// "Data up to 13:56:04 WIB is safe in Jambi." Empty: no recovery point is known, or an alarm says
+// that the database or the uploads are not recorded.
 std::string SafeUntilSentence(const LogVerdict& verdict, int64_t now_us, Language language);
 
 }  // namespace kembar

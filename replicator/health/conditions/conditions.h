@@ -104,6 +104,8 @@ enum class Condition : uint8_t {
   kLooseRows,
   kLooseDocuments,
   kNoDocuments,
+  kNoDatabase,
+  kNothingCaptured,
   kQuarantine,
   kEndLost,
   kEndWasLost,

@@ -340,8 +340,23 @@ constexpr Row kCaptureRows[] = {
             MsgPattern("Only the database is copied. If SPSE keeps bids in files, a takeover would "
                        "bring back none of them."))
         .Acceptable()
-        .Steps({Do(MsgPattern("add [documents] to agent.toml"), At::kSpse),
+        .Steps({Do(MsgPattern("record the folder with the uploads, too"), At::kSpse,
+                   "kembarctl protect --documents DIR"),
                 EndIf(MsgPattern("SPSE has no uploads"))}),
+    Row(kNoDatabase, "no-database", kWarning, Layer::kCapture)
+        .Says(MsgPattern("the files of {} are recorded, but no database"), {Field::kName})
+        .Means(MsgPattern("Only the uploads are copied. A takeover would bring back no tender."))
+        .Acceptable()
+        .Steps({{MsgPattern("PostgreSQL runs on SPSE's server"),
+                 MsgPattern("record its database, too"), At::kSpse,
+                 "kembarctl protect --database NAME"},
+                {MsgPattern("it runs on another server"),
+                 MsgPattern("follow \"Prepare PostgreSQL by hand\" in docs/more/installers.md")},
+                EndIf(MsgPattern("the database is protected in another way"))}),
+    Row(kNothingCaptured, "nothing-captured", kWarning, Layer::kCapture)
+        .Says(MsgPattern("neither the database nor the uploads are recorded any more"))
+        .Means(MsgPattern("All sources of this log are retired. New bids reach no other site."))
+        .Step(MsgPattern("begin the capture"), At::kSpse, "kembarctl protect"),
 };
 
 }  // namespace

@@ -14,7 +14,9 @@ constexpr FixedList<StepRow, 7> kEnlargeInTime = {
     Do(MsgPattern("see what uses the disk space"), At::kSite, kShowSpace),
     Do(MsgPattern("enlarge the disk or the quota in time"), At::kSite)};
 constexpr FixedList<StepRow, 7> kHaveDiskChecked = {
-    Do(MsgPattern("have that disk checked"), At::kSite), EndIf(MsgPattern("the disk was checked"))};
+    Do(MsgPattern("have that disk checked, and find out whether somebody has deleted files there"),
+       At::kSite),
+    EndIf(MsgPattern("the disk was checked"))};
 constexpr StepRow kSetClockIfWrong = {MsgPattern("the clock in {} is wrong"),
                                       MsgPattern("let it follow a time server"), At::kOther,
                                       "timedatectl set-ntp true"};
@@ -205,7 +207,8 @@ constexpr Row kServerRows[] = {
         .Step(MsgPattern("call the other site, which sends them again when it is connected; never "
                          "delete files named *.log here")),
     Row(kDiskRepaired, "disk-repaired", kWarning, Layer::kServer, kDiskErrors)
-        .Says(MsgPattern("the disk had damaged data, which was repaired (repairs so far: {})"),
+        .Says(MsgPattern(
+                  "the disk had damaged or missing data, which was repaired (repairs so far: {})"),
               {Field::kNumber})
         .Means(kMeaningOfDiskRepaired)
         .Steps(kHaveDiskChecked),

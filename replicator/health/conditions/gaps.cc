@@ -31,7 +31,6 @@ bool CountsPackages(const Alarm& alarm) {
 std::vector<std::string> SubjectsOrWhole(const Alarm& alarm) {
   if (!alarm.subjects.empty()) return alarm.subjects;
   const bool named = alarm.condition == Condition::kTablesNotCaptured ||
-                     alarm.condition == Condition::kNoDocuments ||
                      alarm.condition == Condition::kPackagesIncomplete;
   return {MarkedSubject("", named ? Join(alarm.values, " ") : "")};
 }

@@ -173,7 +173,7 @@ class HubNodesTest(ProvinceCase):
         self.wait_uploads_recorded()
         status = self.tebo.status("tebo")
         self.assertEqual((status["state"], {node["name"] for node in status["nodes"]}), ("protected", {"tebo", "hub2"}))
-        self.assertEqual({alarm["id"] for alarm in status["alarms"]}, {"no-notifier"})
+        self.assertEqual({alarm["id"] for alarm in status["alarms"]}, {"no-notifier", "no-database"})
         self.assertRegex(self.type(self.hub2, "kembarctl hub status").out,
                          r"(?s)bungo +hub1 .*Next: kembarctl --node ")
         wait_all_sent(self.hub2)

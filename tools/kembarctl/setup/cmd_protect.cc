@@ -103,6 +103,23 @@ Result<office::RecordedSources> AskWhatToRecord(const Questions& questions,
   return recorded;
 }
 
+// Keeps the source that agent.toml has. If it has only one, an option may add the other.
+Status KeepRecorded(const common::AgentFile& file, const Questions& questions,
+                    office::RecordedSources given, office::ProtectionPlan* protection) {
+  const office::RecordedSources none{office::kNoSourceAnswer, office::kNoSourceAnswer, given.port};
+  office::RecordedSources added = none;
+  const bool has_rows = file.config.postgres.has_value(), has_files = !file.documents.empty();
+  if (has_files && !has_rows && !given.database.empty()) std::swap(given.database, added.database);
+  if (has_rows && !has_files && !given.documents.empty())
+    std::swap(given.documents, added.documents);
+  ASSIGN_OR_RETURN(protection->recorded, office::KeepAgentFile(file, given));
+  if (added == none) return {};
+  ASSIGN_OR_RETURN(protection->added, AskWhatToRecord(questions, added, {}));
+  if (!has_rows) protection->recorded = protection->added;
+  protection->recorded.documents = has_files ? file.documents : protection->added.documents;
+  return {};
+}
+
 // Decides what is recorded, and whether agent.toml must be written for that.
 Status ChooseRecorded(const client::LogHandle& handle, const Questions& questions,
                       const office::RecordedSources& given, office::ProtectionPlan* protection) {
@@ -118,10 +135,7 @@ Status ChooseRecorded(const client::LogHandle& handle, const Questions& question
       const std::string& its = file.config.log;
       ASSIGN_OR_RETURN(keep, office::LogHasSources(its.empty() ? handle : handle.OfLog(its)));
     }
-    if (keep) {
-      ASSIGN_OR_RETURN(protection->recorded, office::KeepAgentFile(file, given));
-      return {};
-    }
+    if (keep) return KeepRecorded(file, questions, given, protection);
     before = unedited.value_or(before);
   }
   ASSIGN_OR_RETURN(protection->recorded, AskWhatToRecord(questions, given, before));
@@ -186,7 +200,8 @@ struct UnprotectReport {
           "The old settings count from the next restart of PostgreSQL "
           "on. Make no logical slot before that.");
     }
-    text += SayLine("Both sites raise alarms until you have typed:");
+    text +=
+        SayLine("Both sites raise critical alarms until you type the following. A warning stays:");
     for (const std::string& source : done.sources)
       text += "  kembarctl source retire " + Printable(source) + "\n";
     return text;
@@ -229,7 +244,8 @@ Result<office::ProtectionPlan> AgreeOnProtection(Context* context, const client:
   if (protection.postgres) {
     ASSIGN_OR_RETURN(protection.plan, office::PlanPostgres(*protection.postgres));
   }
-  if (protection.plan.empty() && office::DaemonRuns("kembar-agent", common::AgentFilePath()))
+  if (protection.plan.empty() && protection.added.empty() &&
+      office::DaemonRuns("kembar-agent", common::AgentFilePath()))
     return protection;
   if (protection.postgres) Note(office::PlanText(*protection.postgres, protection.plan));
   if (!recorded.documents.empty()) {

@@ -95,6 +95,8 @@ InitialSyncStatus ParseInitialSyncStatus(const std::string& metrics, const std::
   const auto count = [&values](const char* name) { return static_cast<uint64_t>(values[name]); };
   // The lag is infinite until the log has once had everything.
   InitialSyncStatus state{
+      .has_rows = values.contains("kembar_agent_lag_seconds"),
+      .has_files = values.contains("kembar_agent_documents_lag_seconds"),
       .rows_finished = std::isfinite(values["kembar_agent_lag_seconds"]),
       .files_finished = std::isfinite(values["kembar_agent_documents_lag_seconds"]),
       .rows = count("kembar_agent_copy_rows"),

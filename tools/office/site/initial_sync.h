@@ -20,6 +20,7 @@ struct InitialSyncSize {
 };
 
 struct InitialSyncStatus {
+  bool has_rows = false, has_files = false;  // which sources the running agent has
   // A source that the agent does not have counts as finished.
   bool rows_finished = true, files_finished = true;
   uint64_t rows = 0;   // that the running copy has read

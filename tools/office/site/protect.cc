@@ -179,6 +179,8 @@ Status CheckSpaceForProtection(const client::LogHandle& handle, ProtectionPlan* 
 Status PrepareProtection(const ProtectionPlan& protection, client::Audience* audience) {
   const RecordedSources& recorded = protection.recorded;
   if (protection.writes_agent_file) RETURN_IF_ERROR(ChangeRecorded(common::kConfigDir, recorded));
+  if (!protection.added.empty())
+    RETURN_IF_ERROR(ChangeRecorded(common::kConfigDir, protection.added, /*adds=*/true));
   if (protection.postgres) {
     RETURN_IF_ERROR(ApplyPostgresPlan({recorded.database, recorded.port}, *protection.postgres,
                                       protection.plan, audience));
@@ -194,9 +196,12 @@ Status StartProtection(const ProtectionPlan& protection, client::Audience* audie
   ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(common::AgentFilePath()));
   // An agent that was shut out waits long before it tries again. And one that had caught up before
   // PostgreSQL's restart would count as finished, although it has not connected again.
-  if (!protection.plan.empty() && !file.http.empty()) {
-    const Result<InitialSyncStatus> state = FetchInitialSyncStatus(file.http);
-    if (state.ok() && (!state->alarm.empty() || (protection.plan.restart && state->rows_finished)))
+  // An agent takes a new source only when it starts.
+  if (const Result<InitialSyncStatus> state = FetchInitialSyncStatus(file.http); state.ok()) {
+    const bool lacks =
+        (file.config.postgres && !state->has_rows) || (file.config.documents && !state->has_files);
+    const bool waits = !state->alarm.empty() || (protection.plan.restart && state->rows_finished);
+    if (lacks || (waits && !protection.plan.empty()))
       RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembar-agent"}));
   }
   if (!file.documents.empty() && !file.config.log.empty()) {

@@ -22,6 +22,7 @@ inline constexpr char kNoSourceAnswer[] = "-";
 // What `protect` will do. A person has agreed to it.
 struct ProtectionPlan {
   RecordedSources recorded;
+  RecordedSources added;  // the part of `recorded` that is appended to an agent.toml in use
   bool writes_agent_file = false;
   bool proposes_mapping = false;
   std::optional<PostgresFacts> postgres;  // unset: no database of this server is prepared

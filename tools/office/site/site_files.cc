@@ -151,8 +151,11 @@ Status WriteAgent(const std::string& dir, const std::string& first_sections,
   const std::string sample = ContentOrNothing(InstalledFile(common::kMappingFile));
   if (!recorded.database.empty() && !sample.empty() && !fs::exists(mapping, error))
     RETURN_IF_ERROR(WriteSiteFile(dir, common::kMappingFile, sample));
-  return WriteSiteFile(dir, "agent.toml",
-                       first_sections + SourceSections(recorded, fs::exists(mapping, error)));
+  // A file that somebody has edited may have a password, and so a stricter mode.
+  const Result<NewFile> like = LikeFile(dir + "/agent.toml");
+  return WriteFile(dir + "/agent.toml",
+                   first_sections + SourceSections(recorded, fs::exists(mapping, error)),
+                   like.ok() ? *like : NewFile{.mode = 0644});
 }
 
 size_t WhereSourcesBegin(const std::string& text) {
@@ -268,11 +271,12 @@ std::optional<RecordedSources> RecordedIfUnedited(const common::AgentFile& file)
   return unedited && !recorded.empty() ? std::optional(recorded) : std::nullopt;
 }
 
-Status ChangeRecorded(const std::string& dir, const RecordedSources& recorded) {
+Status ChangeRecorded(const std::string& dir, const RecordedSources& recorded, bool adds) {
   std::error_code error;
   if (fs::exists(dir + "/agent.toml", error)) {
     ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(dir + "/agent.toml"));
-    return WriteAgent(dir, file.text.substr(0, WhereSourcesBegin(file.text)), recorded);
+    return WriteAgent(dir, adds ? file.text : file.text.substr(0, WhereSourcesBegin(file.text)),
+                      recorded);
   }
   ASSIGN_OR_RETURN(const common::SavedSites saved, common::ReadSavedSites(dir));
   if (!fs::exists(dir + "/agent-spse.pem", error)) {

@@ -73,8 +73,8 @@ std::string SourceSections(const RecordedSources& recorded, bool with_mapping);
 // What this file records, if its sections are as SourceSections has written them. Pure.
 std::optional<RecordedSources> RecordedIfUnedited(const common::AgentFile& file);
 // Writes agent.toml on a server that is set up, and the agent's certificate if it has none. The
-// sections before those of the sources stay as they are.
-Status ChangeRecorded(const std::string& dir, const RecordedSources& recorded);
+// sections before those of the sources stay as they are. With `adds`, its sources stay too.
+Status ChangeRecorded(const std::string& dir, const RecordedSources& recorded, bool adds = false);
 
 // The address of the page that the kembard.toml in `dir` sets up. Empty: none, or not known.
 std::string PageAddressIn(const std::string& dir);

@@ -29,6 +29,7 @@ class DiskFillsTest(ReleaseCase):
         cluster.create_log("tebo", "--mode", mode)
         self.write("paket/1/a.pdf", self.content(50_000))
         self.agent = self.start_agent(cluster, "canary_every_s = 5")
+        cluster.accept_lack()
         self.identical(cluster)
 
     def record_dump(self):

@@ -47,6 +47,7 @@ class ForeignFilesTest(ForeignFilesCase):
         wait_for("signs of life", lambda: signs() >= before + 2)
         self.assertEqual(agent.documents("alarms"), 0, agent.get("/healthz")[1])
         self.assertIn("documents/uji", self.cluster.ctl("source", "list").out)
+        self.cluster.accept_lack()
         wait_for("the log to be safe", lambda: self.cluster.try_ctl("check").code == 0)
 
     def test_open_uploads_wait_without_a_capability(self):

@@ -22,6 +22,7 @@ class LostFolderTest(ForeignFilesCase):
         for path in FILES:
             self.begin_upload(path, path.encode()).close()
         self.agent = self.launch(self.make_agent(more), before)
+        self.cluster.accept_lack()
         wait_shown(lambda: self.cluster.try_ctl("status").out, r"\ASafe")
 
     def restart_with_settle_ms(self, settle_ms, before):

@@ -19,6 +19,7 @@ class SpaceTest(DocumentsCase):
     def test_a_dump_is_named_across_restarts_and_a_bid_is_not(self):
         cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster, 'canary_every_s = 0\nexclude = ["tmp"]')
+        cluster.accept_lack()
         bid = self.content(MIB)
         for content in (self.content(MIB), self.content(MIB), bid):
             self.record(agent, "paket/1/bid.pdf", content)

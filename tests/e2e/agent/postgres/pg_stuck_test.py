@@ -40,6 +40,7 @@ class StuckTest(CaptureTest):
         server, cluster = self.start("CREATE TABLE paket (id int PRIMARY KEY, nama text)")
         agent = self.start_agent(cluster, server, mapping="")
         self.wait_captured(agent)
+        cluster.accept_lack("no-documents")
         self.wait_well(cluster)
         agent.terminate()
         # Somebody else reads the agent's slot: it connects, writes its first record, and fails.

@@ -25,6 +25,7 @@ class Room(DocumentsCase):
         old = self.write("paket/1/a.pdf", b"pertama")
         self.start_agent(cluster)
         self.identical(cluster)
+        cluster.accept_lack()
         dump = self.write("dump.sql", self.content(30 * MIB))
         wait_for("the alarm", lambda: "dump.sql" in str(cluster.status()["alarms"]), 60, 1)
         self.write("paket/2/b.pdf", self.content(3 * MIB))

@@ -56,6 +56,7 @@ class Guards(ReleaseCase):
 
     def test_the_usual_wait_is_announced_and_one_person_cancels(self):
         self.start(wait="")
+        self.cluster.accept_lack()
         order = self.releases.order()["id"]
         wait_for("the alarm", lambda: "release-pending" in str(self.cluster.status()["alarms"]))
         self.assertIn(DUMP, self.cluster.ctl("release", "list").out)

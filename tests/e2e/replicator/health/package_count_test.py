@@ -23,6 +23,7 @@ class PackageCountTest(DocumentsCase):
         agent = self.start_agent(cluster, 'upload_limit = "64KiB"')
         wait_for("the small files", lambda: [one["state"] for one in cluster.packages()] == ["unproven"] * PACKAGES)
         agent.kill9()
+        cluster.accept_lack()
         self.assertIn("first copy is not finished", cluster.ctl_json("package", "show", "paket/1")["caveat"])
         self.assertIn("initial sync is not finished", cluster["jambi"].get("/package?package=paket/1&lang=en")[1])
         wait_for("the count", lambda: (cluster.node_status("tebo")["packages"] or {}).get("unproven") == PACKAGES)
@@ -43,6 +44,7 @@ class PackageCountTest(DocumentsCase):
         for number in range(PACKAGES):
             self.write(f"paket/{number}/a.pdf", self.content(100))
         self.start_agent(cluster)
+        cluster.accept_lack()
         self.first_safe_screen(cluster)
         for packages, end in enumerate(("stop", "kill9"), PACKAGES + 1):
             getattr(cluster["jambi"], end)()

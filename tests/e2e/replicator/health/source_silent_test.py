@@ -30,6 +30,7 @@ class SourceSilentTest(DocumentsCase):
         wait_for("the canary", lambda: cluster.ctl_json("source", "list"))
         first = cluster.status()["sources"][0]["last_index"]
         wait_for("the next canary", lambda: cluster.status()["sources"][0]["last_index"] > first)
+        cluster.accept_lack()
         self.wait_check(cluster, 0, limit=30)
         agent.kill9()
         seen = self.wait_check(cluster, 2)
@@ -81,7 +82,7 @@ class SourceSilentTest(DocumentsCase):
         self.assertEqual(unknown.code, 1)
         self.assertIn("no capture called postgres/lain", unknown.err)
         cluster.ctl("source", "retire", SOURCE, "--reason", "moved to another server")
-        self.wait_check(cluster, 0)
+        wait_for("the warning", lambda: "neither the database nor the uploads" in self.wait_check(cluster, 1).out)
         for node in cluster:
             wait_for(f"{node.name} to be content", lambda node=node: SILENT not in node.get("/healthz")[1])
 

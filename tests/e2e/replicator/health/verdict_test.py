@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
 """"Safe" is proven. The moment never passes data that is not recorded, and a standby or a notifier that has stopped is
-missed. The office sees the alarms about WAL while its line is down."""
+missed. So is a database that nobody records. The office sees the alarms about WAL while its line is down."""
 import datetime
 import os
 import time
@@ -34,6 +34,7 @@ class DocumentsVerdict(DocumentsCase):
         wait_unsafe(cluster, "source")
         self.write("paket/1/a.pdf", b"isi")
         agent = self.start_agent(cluster, "canary_every_s = 1")
+        cluster.accept_lack()
         wait_for("the capture to be proven", lambda: wait_verdict(cluster, True).get("capture/documents/uji"))
         for node in cluster:
             wait_for("the metric", lambda node=node: node.metric("kembar_log_safe") == 1)
@@ -57,10 +58,41 @@ class DocumentsVerdict(DocumentsCase):
         restored, _ = self.restore_documents(cluster, "--at", "jambi")
         self.assertEqual(read(os.path.join(restored, "paket/1/b.pdf")), b"half and the rest")
 
+    def assert_lacks(self, cluster, alarm, words):
+        """In each outlet of each site."""
+        wait_alarm(cluster.status, alarm, holds=lambda one: len(one["nodes"]) == 2)
+        for node in cluster:
+            self.assertEqual(cluster.try_ctl("check", node=node.name).code, 1)
+            self.assertEqual(node.metric("kembar_log_safe"), 0)
+            for text in (cluster.ctl("status", node=node.name).out, node.get("/?lang=en")[1]):
+                self.assertIn(words, text)
+                self.assertNotRegex(text, "is safe in|captures nothing")
+
+    def test_the_lack_of_one_source_can_be_accepted_but_not_that_of_both(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        self.write("paket/1/a.pdf", b"isi")
+        agent = self.start_agent(cluster)
+        wait_for("a moment", lambda: moment(cluster))
+        self.assertEqual(cluster.ctl_json("--yes", "acknowledge", "tebo")["acknowledged"], [])
+        self.assert_lacks(cluster, "no-database", "but no database")
+        cluster.accept_lack(at="tebo")
+        self.assertEqual([one["nodes"] for one in cluster.status()["alarms"]], [["jambi"]])
+        cluster.accept_lack(at="jambi")
+        wait_verdict(cluster, True)
+
+        agent.terminate()
+        cluster.ctl("source", "retire", "documents/uji")
+        self.assert_lacks(cluster, "nothing-captured", "the database nor the uploads")
+        refused = cluster.try_ctl("--yes", "acknowledge", "tebo", "--id", "nothing-captured", "--reason", "x")
+        self.assert_one_line_error(refused, "cannot be accepted")
+        agent.start()
+        wait_verdict(cluster, True)
+
     def test_a_dead_standby_and_a_dead_notifier_are_missed(self):
         cluster = self.start_cluster("tebo", "jambi")
         self.write("paket/1/a.pdf", b"isi")
         self.start_agent(cluster)
+        cluster.accept_lack()
         os.mkdir(self.path("warm"))
         sink = Agent("siaga", self.path("sink")).write_sections(
             cluster, f'[documents_sink]\ndir = "{self.path("warm")}"\nat = "jambi"\nlag_warn_s = 4')

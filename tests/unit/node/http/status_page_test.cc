@@ -134,7 +134,8 @@ TEST(StatusPage, ShowsTheStepsForAHubsOwnAlarmUnfolded) {
 NodeSnapshot NodeWithAgentAlarm(LogState state, Condition condition) {
   NodeSnapshot snapshot = Node(state);
   const Alarm alarm{.condition = condition, .values = {"a reason"}, .source = "postgres/epns"};
-  snapshot.logs["lpse-tebo"].sources = {{.source = "postgres/epns", .alarms = {alarm}}};
+  snapshot.logs["lpse-tebo"].sources = {{.source = "postgres/epns", .alarms = {alarm}},
+                                        {"documents/epns"}};
   return snapshot;
 }
 
@@ -256,7 +257,8 @@ TEST(StatusPage, SaysWhichPackagesAreWholeAndWhoIsHeard) {
   const std::string log = snapshot.logs.begin()->first;
   snapshot.logs[log].packages = {.as_of = 9, .complete = 1500, .incomplete = 2, .at_risk = 1};
   snapshot.logs[log].sources = {{.source = "postgres/epns", .index = 9, .silent_ms = 12'000},
-                                {.source = "postgres/<lama>", .index = 1, .retired = true}};
+                                {.source = "postgres/<lama>", .index = 1, .retired = true},
+                                {"documents/epns"}};
   const std::string page = Page(snapshot, "en");
   EXPECT_TRUE(Shows(page, "1,500 packages complete · 2 incomplete · 1 perhaps at one site only"))
       << page;
@@ -297,7 +299,8 @@ TEST(StatusPage, KeepsInnerNamesAndMessagesOfProgramsFromOfficials) {
   const Alarm blocked{.condition = Condition::kCaptureBlocked,
                       .values = {"the database has identifier 7588120390123456789"},
                       .source = "postgres/epns"};
-  snapshot.logs["lpse-tebo"].sources = {{.source = "postgres/epns", .alarms = {blocked}}};
+  snapshot.logs["lpse-tebo"].sources = {{.source = "postgres/epns", .alarms = {blocked}},
+                                        {"documents/epns"}};
   const std::string page = Page(snapshot, "id");
   EXPECT_TRUE(Shows(page, "<h2>Database SPSE: perekaman data memerlukan operator.<")) << page;
   EXPECT_FALSE(Shows(page, "identifier"));

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "replicator/base/utf8.h"
 #include "tests/unit/replicator/health/well_node.h"
 
 namespace kembar {
@@ -65,6 +66,47 @@ TEST(NoteMsgTest, PeopleLearnTheTendersOfVanishedRowsAndProgramsKeepTheSentence)
             AlarmText(alarm) + ". The tenders include 72 Obat (paket/2)");
 }
 
+TEST_F(GapsTest, TheLackOfOneSourceCanBeAcceptedButNotThatOfBoth) {
+  for (const size_t first : {0U, 1U}) {
+    accepted_ = std::make_shared<AcceptedGaps>();
+    log_.sources = {{"documents/a"}, {"postgres/a"}};
+    EXPECT_TRUE(IsSafe());
+    log_.sources[first].retired = true;
+    EXPECT_EQ(NodeAlarms(node_).at(0).condition,
+              first == 0 ? Condition::kNoDocuments : Condition::kNoDatabase);
+    EXPECT_EQ(NodeAlarms(node_).at(0).key, "") << "it ends only with --id and a reason";
+    AcceptAll("on purpose");
+    EXPECT_TRUE(IsSafe());
+    log_.sources[1 - first].retired = true;
+    AcceptAll("on purpose");
+    const LogVerdict verdict = VerdictOf(node_, kLogId, NodeAlarms(node_));
+    EXPECT_FALSE(verdict.safe || verdict.captures_nothing);
+    EXPECT_EQ(SafeUntilSentence(verdict, 0, Language::kEnglish), "");
+    EXPECT_TRUE(StaleRecoveryPoint(verdict, /*cut_off=*/false, /*alone=*/false));
+    log_.sources[first].retired = false;
+    EXPECT_FALSE(IsSafe()) << "nobody has accepted the lack of the other source";
+  }
+}
+
+TEST_F(GapsTest, AnAcceptedLackDoesNotCoverASourceThatIsRetiredLater) {
+  log_.sources = {{"postgres/a"}};
+  accepted_->Add(
+      {"siti", "as 0.9.0 has stored it", {"no-documents  " + ReadableText("\tpostgres/a")}});
+  log_.accepted = accepted_;
+  EXPECT_TRUE(IsSafe());
+  log_.sources.push_back({.source = "documents/a", .index = 7, .retired = true});
+  EXPECT_FALSE(IsSafe());
+  AcceptAll("on purpose");
+  EXPECT_TRUE(IsSafe());
+  log_.sources.back().index = 9;
+  EXPECT_FALSE(IsSafe());
+}
+
+TEST_F(GapsTest, ALogThatOnlyImportsNeedsNoCapture) {
+  log_.sources = {{.source = "import/rup", .retired = true}};
+  EXPECT_TRUE(IsSafe());
+}
+
 TEST_F(GapsTest, NobodyAcceptsThatDataIsAtOneSiteOnly) {
   Lack({MarkedSubject("paket/1", kLackedHere)});
   log_.state = LogState::kCatchingUp;
@@ -79,7 +121,8 @@ TEST_F(GapsTest, AReturningMirrorRaisesNoAlarmOfOldReports) {
   log_.state = LogState::kCatchingUp;
   log_.in_sync_ms_ago = -1;
   log_.incidents = {{Condition::kRowsLost}};
-  log_.sources = {{.source = "postgres/epns", .alarms = {{Condition::kHistoryGap}}}};
+  log_.sources = {{.source = "postgres/epns", .alarms = {{Condition::kHistoryGap}}},
+                  {"documents/epns"}};
   log_.proof.standbys = {{.name = "standby/a/database", .alarms = {{Condition::kStandbyFails}}}};
   EXPECT_THAT(NodeAlarms(node_),
               ::testing::ElementsAre(::testing::Field(&Alarm::condition, Condition::kCatchingUp)));

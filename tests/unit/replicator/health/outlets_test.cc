@@ -43,7 +43,8 @@ using ::testing::StartsWith;
 // ---- What a node sees --------------------------------------------------------------------------
 
 void SetSilence(NodeFacts* node, int64_t seconds) {
-  node->logs[kLogId].sources = {{.source = "postgres/epns", .silent_ms = seconds * 1'000}};
+  node->logs[kLogId].sources = {{.source = "postgres/epns", .silent_ms = seconds * 1'000},
+                                {"documents/epns"}};
 }
 
 void SetDrill(NodeFacts* node, DrillResult result) {
@@ -61,10 +62,7 @@ ArchiveReport& OverdueArchive(NodeFacts* node) {
   return node->logs[kLogId].archives.front();
 }
 
-void Count(NodeFacts* node, const std::string& source, const PackageCounts& counts) {
-  node->logs[kLogId].sources = {{.source = source}};
-  node->logs[kLogId].packages = counts;
-}
+void Count(NodeFacts* node, const PackageCounts& counts) { node->logs[kLogId].packages = counts; }
 
 void LeaveOut(NodeFacts* /*node*/, ReplicaStatus* log) {
   log->control.config.left_out = {{"bungo", "bungo:1"}};
@@ -195,17 +193,21 @@ const std::map<Condition, NodeCause>& LogCauses() {
          node->logs[kLogId].space = {.bytes = 81 << 20, .quota_bytes = 100 << 20};
        }},
       {Condition::kNoPackages,
-       [](auto* node, auto*) { Count(node, "postgres/epns", {.rows = 7, .loose_rows = 7}); }},
+       [](auto* node, auto*) { Count(node, {.rows = 7, .loose_rows = 7}); }},
       {Condition::kLooseRows,
-       [](auto* node, auto*) {
-         Count(node, "documents/epns", {.complete = 1, .rows = 100, .loose_rows = 90});
-       }},
+       [](auto* node, auto*) { Count(node, {.complete = 1, .rows = 100, .loose_rows = 90}); }},
       {Condition::kLooseDocuments,
        [](auto* node, auto*) {
-         Count(node, "documents/epns", {.complete = 1, .documents = 100, .loose_documents = 10});
+         Count(node, {.complete = 1, .documents = 100, .loose_documents = 10});
        }},
       {Condition::kNoDocuments,
-       [](auto* node, auto*) { Count(node, "postgres/epns", {.complete = 1, .rows = 1}); }},
+       [](auto* node, auto*) { node->logs[kLogId].sources = {{"postgres/epns"}}; }},
+      {Condition::kNoDatabase,
+       [](auto* node, auto*) { node->logs[kLogId].sources = {{"documents/epns"}}; }},
+      {Condition::kNothingCaptured,
+       [](auto* node, auto*) {
+         node->logs[kLogId].sources = {{.source = "postgres/epns", .retired = true}};
+       }},
       {Condition::kQuarantine, [](auto* node, auto*) { node->logs[kLogId].quarantines = 1; }},
       {Condition::kEndLost, LoseEnd<false>},
       {Condition::kEndWasLost, LoseEnd<true>},
@@ -513,7 +515,8 @@ TEST(Outlets, ShowAtTheNodesWhatACaptureReports) {
     ExpectFromNode(info, [&](NodeFacts* node, ReplicaStatus*) {
       const std::string payload = EncodeTrouble(reported);
       node->logs[kLogId].sources = {
-          {.source = "postgres/epns", .alarms = DecodeTrouble(payload, "postgres/epns")}};
+          {.source = "postgres/epns", .alarms = DecodeTrouble(payload, "postgres/epns")},
+          {"documents/epns"}};
       const std::string text = AlarmText(node->logs[kLogId].sources[0].alarms[0]);
       EXPECT_THAT(text, HasSubstr(expected));
     });
