@@ -139,9 +139,9 @@ class RecordingHistory::Search {
       if (report.index == 0) break;
       if (report.backlog_ms >= 0 && !doubted) {
         gap = {report.time_us, gap.end_us, report.index};
-      } else if (!same_point &&
-                 DelayAfter(report) <= std::min(kUsualDelayMaxUs, query_.threshold_us)) {
-        break;
+      } else if (!same_point && std::min(DelayAfter(report), DelayAfter(next_)) <=
+                                    std::min(kUsualDelayMaxUs, query_.threshold_us)) {
+        break;  // even one timely report separates two gaps
       } else if (report.recorded_us <= gap.start_us) {
         gap = {report.recorded_us, gap.end_us, report.index};
       }

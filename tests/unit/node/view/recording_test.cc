@@ -121,6 +121,16 @@ TEST_F(RecordingTest, CatchingUpBelongsToTheGap) {
   EXPECT_EQ(Gap(), Seconds(100, 950));
 }
 
+TEST_F(RecordingTest, OneTimelyReportSeparatesTwoGaps) {
+  ReportUpTo(101);
+  SilenceUpTo(299);
+  ReportUpTo(300);
+  SilenceUpTo(900);
+  EXPECT_EQ(Gap(PartProof{.time_us = 1}), Seconds(299, -1));
+  ReportUpTo(910);
+  EXPECT_EQ(Gap(), Seconds(299, 901));
+}
+
 TEST_F(RecordingTest, ABacklogIsAGapOnlyFromWhenItStopsMoving) {
   ReportUpTo(101);
   ReportUpTo(900, 100, busy_);
