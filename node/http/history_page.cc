@@ -122,13 +122,26 @@ RowRemarks PresentRecording(const LogFacts& log, const LogVerdict& verdict, cons
   return {state == kBacklog ? page.Say(MsgPattern("uploads have a backlog now")) : ""};
 }
 
+// The days that an earlier release has measured. In a slot without a line, the node did not run.
+DayStrip StripOfEarlier(const EarlierDelays& slots, size_t which, int64_t late_ms, HtmlPage* page) {
+  DayStrip strip(page);
+  constexpr int64_t kSlotUs = kEarlierSlotS * 1'000'000;
+  for (const auto& [slot, ms] : slots) {
+    if (ms.at(which) < 0) continue;
+    strip.Note(slot * kSlotUs, ms.at(which) <= late_ms);
+    if (const auto next = slots.upper_bound(slot); next != slots.end())
+      strip.NoteDays((slot + 1) * kSlotUs, (next->first - 1) * kSlotUs, /*fine=*/false);
+  }
+  return strip;
+}
+
 // The days on which an outage had one of these causes are trouble. The others since `since_us` are
 // fine; kOutageLasts: none is known to be.
 void StripOfOutages(const std::vector<Outage>& outages, std::initializer_list<OutageCause> causes,
                     int64_t since_us, const MsgPattern& name, const RowRemarks& remarks,
-                    HtmlPage* page) {
-  DayStrip strip(page);
-  const int64_t now_us = page->now_us, first_us = now_us - kDaysOfStrip * kDayUs;
+                    DayStrip strip, HtmlPage* page) {
+  const int64_t earlier_us = strip.troubled_us(), now_us = page->now_us,
+                first_us = now_us - kDaysOfStrip * kDayUs;
   strip.NoteDays(std::max(since_us, first_us), now_us, /*fine=*/true);
   if (remarks.troubled) strip.Note(now_us, /*fine=*/false);
   std::string latest;
@@ -144,6 +157,8 @@ void StripOfOutages(const std::vector<Outage>& outages, std::initializer_list<Ou
           page->Say(MsgPattern("last trouble from {} to {}"), {page->Timestamp(start_us), end});
     }
   }
+  if (latest.empty() && earlier_us != 0)
+    latest = page->Say(MsgPattern("last trouble on {}"), {page->Day(earlier_us)});
   if (latest.empty() && remarks.present.empty()) {
     latest = since_us == kOutageLasts ? page->Say(MsgPattern("nothing is known"))
              : since_us < first_us
@@ -189,10 +204,12 @@ void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVer
   if (!account.ok()) page->Paragraph(page->Say(FailurePattern(account.status())));
   const auto [outages, since_us, alone_us, backlog_us] = account.ok() ? *account : OutageAccount();
   const LogFacts& facts = node.logs.at(log);
+  const EarlierDelays earlier = node.delays->EarlierOf(log);
   const bool alone = facts.control.config.members.size() == 1;
   StripOfOutages(outages, {kMirrorBehind, kMirrorSilent, kPrimarySilent, kFailover},
                  alone ? kOutageLasts : std::max(since_us, alone_us),
-                 MsgPattern("Network between the sites"), LinkRemarks(node, log, *page), page);
+                 MsgPattern("Network between the sites"), LinkRemarks(node, log, *page),
+                 StripOfEarlier(earlier, 0, 60'000, page), page);
   RowRemarks remarks = PresentRecording(facts, verdict, *page);
   if (remarks.present.empty() && backlog_us > page->now_us - kDaysOfStrip * kDayUs)
     remarks.earlier =
@@ -200,7 +217,7 @@ void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVer
   const bool captures = !facts.proof.captures.empty();
   StripOfOutages(captures ? outages : std::vector<Outage>(), {kNotRecorded, kFailover},
                  captures ? since_us : kOutageLasts, MsgPattern("Recording of SPSE"), remarks,
-                 page);
+                 StripOfEarlier(earlier, 1, 600'000, page), page);
   if (access != nullptr && access->reader.SeesAll()) {
     StripOfChecks(*access, kAuditPrefix, MsgPattern("Audit of the content"), page);
     StripOfChecks(*access, kDrillPrefix, MsgPattern("Restore drill"), page);

@@ -146,12 +146,15 @@ class OutageFinder {
   }
 
   // Joins the first of these, which ends last, with all that overlap it. A capture is noticed only
-  // by its reports, so a gap that begins a little earlier does not move the start.
+  // by its reports, so a gap begins a little early. That neither moves the start, nor joins it
+  // with an outage that a node has seen end.
   Outage JoinWithOverlapping(std::span<const Outage> sorted) const {
     const Outage *lead = &sorted[0], *first = lead, *start = lead;
     std::vector<Outage> parts;
     for (const Outage& one : sorted) {
-      if (!parts.empty() && one.end_us < start->start_us) break;
+      const bool seen = one.cause < OutageCause::kFailover && !one.site.empty();
+      const bool early = seen && start->cause == OutageCause::kNotRecorded;
+      if (!parts.empty() && one.end_us < start->start_us + (early ? kOutageMinUs : 0)) break;
       // Among equals, the one that a node has seen leads, because it has a recovery point.
       const bool earlier = one.start_us < lead->start_us + (one.safe_until_us != 0 ? 1 : 0);
       if (one.cause > lead->cause || (one.cause == lead->cause && earlier)) lead = &one;

@@ -2,6 +2,9 @@
 #include "node/watch/outage_history.h"
 
 #include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
 #include <format>
 #include <iomanip>
 #include <utility>
@@ -19,6 +22,7 @@ namespace {
 // The file keeps the outages that the history shows, and a few older ones for the report.
 constexpr int64_t kOutagesKeptUs = 31 * kDayUs;
 constexpr size_t kOldOutagesKept = 16;
+constexpr int kOutagesFormat = 1;
 
 bool HasLasting(const std::vector<Outage>& outages, OutageCause cause, const std::string& site) {
   return std::ranges::any_of(outages, [&](const Outage& one) {
@@ -32,10 +36,19 @@ OutageHistory::OutageHistory(const Store* store, const std::string& dir)
     : store_(store), file_(dir + "/outages") {
   std::istringstream in = ReadHistory(file_);
   std::string key;
+  int format = 0;
+  is_newer_ = in >> key >> format && format > kOutagesFormat;
+  if (is_newer_) LogWarning("history_too_new file=\"{}\" format={}", file_, format);
+  std::error_code error;
+  const auto touched =
+      std::chrono::file_clock::to_sys(std::filesystem::last_write_time(file_, error));
+  if (format != kOutagesFormat || error) return;
   const MutexLock lock(&mutex_);
   Watched log;
   while (in >> std::quoted(key) >> log.watched_since_us >> log.alone_us >> log.backlog_us >>
          log.last.start_us >> log.last.as_of >> log.last.safe_until_us) {
+    log.last.start_us = std::max<int64_t>(
+        log.last.start_us, touched.time_since_epoch() / std::chrono::microseconds(1));
     std::vector<Outage>& seen = (logs_[key] = log).outages;
     Outage one;
     for (int cause = 0; in >> cause && cause >= 0 &&
@@ -98,19 +111,23 @@ Result<OutageHistory::Watched*> OutageHistory::Look(const NodeFacts& node, const
     for (const OutageCause cause : {primary ? kPrimarySilent : kMirrorSilent, kNotRecorded})
       seen.push_back({cause, last.start_us, now_us, last.as_of, last.safe_until_us, node.node});
     last.start_us = watched.awake_us = now_us;
+    urgent_ = true;
   }
 
   const Result<std::vector<Outage>> shown = Present(node, log, watched);
+  moved_ = moved_ || last.as_of != facts.commit_index;
   last = {.start_us = now_us, .as_of = facts.commit_index, .safe_until_us = safe_us};
   ASSIGN_OR_RETURN(const std::vector<Outage> present, shown);
   for (const Outage& one : present) {
-    if (!HasLasting(seen, one.cause, one.site)) seen.push_back(one);
+    if (HasLasting(seen, one.cause, one.site)) continue;
+    seen.push_back(one);
+    urgent_ = true;
   }
   for (Outage& one : seen) {
     if (!one.lasts()) continue;
     if (!HasLasting(present, one.cause, one.site)) {
       one.end_us = now_us;
-      ended_ = ended_ || now_us - one.start_us >= kOutageMinUs;
+      urgent_ = true;
     } else if (one.IsOfSilentSite() && safe_us != 0) {
       one.safe_until_us = safe_us;  // a site may still check what it got before
     } else {
@@ -134,7 +151,8 @@ void OutageHistory::Note(const NodeFacts& node) {
   }
   const int64_t removed_us = node.wall_us - kOutagesKeptUs;
   std::erase_if(logs_, [=](const auto& log) { return log.second.last.start_us < removed_us; });
-  Write();
+  urgent_ = urgent_ || node.stopping;
+  Save(node.wall_us);
 }
 
 Result<OutageAccount> OutageHistory::Of(const NodeFacts& node, const std::string& log,
@@ -142,16 +160,29 @@ Result<OutageAccount> OutageHistory::Of(const NodeFacts& node, const std::string
   MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const Watched* const watched, Look(node, log));
   OutageAccount account = *watched;
-  if (ended_) Write();  // the end that a reader gets must survive a crash
+  if (urgent_) Save(node.wall_us);  // the end that a reader gets must survive a crash
   lock.Unlock();
   ASSIGN_OR_RETURN(account.outages,
                    FindOutages(*store_, node, log, since_us, account.outages, &recording_));
   return account;
 }
 
-void OutageHistory::Write() {
-  ended_ = false;
+void OutageHistory::Save(int64_t now_us) {
+  if (is_newer_) return;
+  const auto touch = [&] {
+    using std::chrono::microseconds;
+    const std::chrono::sys_time<microseconds> now{microseconds(now_us)};
+    std::error_code error;
+    std::filesystem::last_write_time(file_, std::chrono::file_clock::from_sys(now), error);
+    return !error;
+  };
+  const bool waited = std::abs(now_us - written_us_) >= kOutageMinUs;
+  const bool exists = touch();
+  if (!urgent_ && (!waited || (!moved_ && exists))) return;
+  urgent_ = moved_ = false;
+  written_us_ = now_us;
   std::ostringstream out;
+  out << "kembar-outages " << kOutagesFormat << '\n';
   for (const auto& [key, log] : logs_) {
     out << std::quoted(key)
         << std::format(" {} {} {} {} {} {}\n", log.watched_since_us, log.alone_us, log.backlog_us,
@@ -164,8 +195,7 @@ void OutageHistory::Write() {
     out << "-1\n";
   }
   const Status written = WriteFile(file_, out.str());
-  if (std::exchange(written_, written.ok()) && !written.ok())
-    LogWarning("history_unwritten error=\"{}\"", written.ToString());
+  if (!written.ok() || !touch()) LogWarning("history_unwritten error=\"{}\"", written.ToString());
 }
 
 }  // namespace kembar

@@ -6,6 +6,9 @@
 // node notes what it sees whenever it looks, and keeps that in the file `outages`. A long time
 // between two looks is an outage of this site itself. node/view/outage.h adds what the log shows.
 //
+// The file is written when an outage begins or ends, and once a minute while logs get records. The
+// time of the last look is its modification time, so an idle node writes no data.
+//
 // Thread-safety: any thread.
 #pragma once
 
@@ -47,15 +50,17 @@ class OutageHistory {
   Result<std::vector<Outage>> Present(const NodeFacts& node, const std::string& log,
                                       const Watched& watched);
   Result<Watched*> Look(const NodeFacts& node, const std::string& log) REQUIRES(mutex_);
-  void Write() REQUIRES(mutex_);
+  void Save(int64_t now_us) REQUIRES(mutex_);
 
   const Store* const store_;
   RecordingHistory recording_;
   const std::string file_;
   Mutex mutex_;
   std::map<std::string, Watched> logs_ GUARDED_BY(mutex_);  // by the log's id and its UUID
-  bool ended_ GUARDED_BY(mutex_) = false;   // an outage has ended since the last Write
-  bool written_ GUARDED_BY(mutex_) = true;  // the last Write has worked
+  bool is_newer_ = false;  // the file has a later format, so it is neither read nor written
+  bool urgent_ GUARDED_BY(mutex_) = false;  // an outage has begun or ended since the last write
+  bool moved_ GUARDED_BY(mutex_) = false;   // a log has got records since then
+  int64_t written_us_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace kembar

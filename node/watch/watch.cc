@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <format>
 #include <iomanip>
 #include <utility>
 
@@ -149,11 +150,19 @@ DiskUse DiskWatch::Space() const {
 DelayHistory::DelayHistory(const std::string& dir) : file_(dir + "/delays") {
   std::istringstream in = ReadHistory(file_);
   std::string log;
-  int64_t slot_s = 0, slot = 0, delay_ms = 0, unused = 0;
+  int64_t slot_s = 0, slot = 0, delay_ms = 0, source_ms = 0;
   const MutexLock lock(&mutex_);
-  while (in >> std::quoted(log) >> slot_s >> slot >> delay_ms >> unused) {
+  while (in >> std::quoted(log) >> slot_s >> slot >> delay_ms >> source_ms) {
     if (slot_s == kDelaySlotS) logs_[log][slot] = delay_ms;
+    if (slot_s == kEarlierSlotS && slot * slot_s * 1'000'000 > WallUs() - 31 * kDayUs)
+      earlier_[log][slot] = {delay_ms, source_ms};
   }
+  for (const char* unused : {"-measured", "-backlog"}) std::remove((file_ + unused).c_str());
+}
+
+EarlierDelays DelayHistory::EarlierOf(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  return earlier_.contains(log) ? earlier_.at(log) : EarlierDelays();
 }
 
 DelayHistory::~DelayHistory() {
@@ -191,6 +200,10 @@ void DelayHistory::Write() const {
   for (const auto& [log, slots] : logs_) {
     for (const auto& [slot, delay_ms] : slots)
       out << std::quoted(log) << ' ' << kDelaySlotS << ' ' << slot << ' ' << delay_ms << " -1\n";
+  }
+  for (const auto& [log, slots] : earlier_) {
+    for (const auto& [slot, ms] : slots)
+      out << std::quoted(log) << std::format(" {} {} {} {}\n", kEarlierSlotS, slot, ms[0], ms[1]);
   }
   WriteHistory(file_, out.str());
 }

@@ -6,6 +6,7 @@
 // Thread-safety: one thread calls DiskWatch::Poll. Any thread may call the rest.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -69,7 +70,9 @@ class DiskWatch {
   DiskUse space_ GUARDED_BY(mutex_);
 };
 
-inline constexpr int64_t kDelaySlotS = 900, kDelaySlots = 96;
+inline constexpr int64_t kDelaySlotS = 900, kDelaySlots = 96, kEarlierSlotS = 21'600;
+// By the number of a slot of six hours: the longest delay to the other site, and that of a source.
+using EarlierDelays = std::map<int64_t, std::array<int64_t, 2>>;
 
 // The longest delay to the other site in each quarter of an hour of the last day, for each log. It
 // is the age of the newest data that the other site is known to hold, in ms; -1: not known.
@@ -82,6 +85,9 @@ class DelayHistory {
   void Note(int64_t wall_us, const std::map<std::string, int64_t>& now);
   // The oldest slot comes first. The last one is not over yet.
   std::vector<int64_t> Of(const std::string& log, int64_t wall_us) const;
+  // What releases up to 0.9.0 have measured before the node kept its outages. It is shown until it
+  // is 30 days old.
+  EarlierDelays EarlierOf(const std::string& log) const;
 
  private:
   void Write() const REQUIRES(mutex_);
@@ -90,6 +96,7 @@ class DelayHistory {
   mutable Mutex mutex_;
   // By the number of the slot since 1970.
   std::map<std::string, std::map<int64_t, int64_t>> logs_ GUARDED_BY(mutex_);
+  std::map<std::string, EarlierDelays> earlier_ GUARDED_BY(mutex_);
 };
 
 // A history that cannot be read starts empty.

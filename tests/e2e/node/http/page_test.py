@@ -159,9 +159,12 @@ class PageTest(ClusterTest):
             for ago in set(range(1, 96)) - set(range(8, 20)):
                 delay_ms = 64_800_000 - ago * 900_000 if 24 <= ago < 72 else 2_000
                 file.write(f'"{log}" 900 {now // 900 - ago} {delay_ms} -1\n')
+            for ago in range(90, 110):  # as 0.9.0 has measured it: one more day of trouble
+                file.write(f'"{log}" 21600 {now // 21_600 - ago} {3_600_000 if ago == 100 else 2_000} 31000\n')
         with open(outages, encoding="ascii") as file:
             key, _, *last_look = next(line for line in reversed(list(file)) if line.startswith('"')).split()
         with open(outages, "w", encoding="ascii") as file:
+            print("kembar-outages 1", file=file)
             print(key, (now - 40 * day) * 10**6, *last_look, file=file)
             for cause, start, end, site in ((3, 14 * day, 3 * day, "tebo"), (2, 64_800, 21_600, "jambi")):
                 print(cause, (now - start) * 10**6, (now - end) * 10**6, 1, 0, f'"{site}"', file=file)
@@ -208,7 +211,7 @@ class PageTest(ClusterTest):
         history = tebo.get("/?lang=en")[1]
         self.assertNotIn("no trouble", history)
         self.assertIn("Network between the sites<small class=warn>last trouble from ", history)
-        self.assertIn(re.search(r'<path class=warn d="([^"]*)', history)[1].count("M"), (12, 13))
+        self.assertIn(re.search(r'<path class=warn d="([^"]*)', history)[1].count("M"), (13, 14))
         self.assertIn("No data for 3 h (shaded)", history)
         self.log_in(cluster, tebo)
         self.check_both_pages("safe", tebo, cluster.log, alarm=False)

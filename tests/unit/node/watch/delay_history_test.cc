@@ -10,6 +10,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "node/service/clock.h"
+
 namespace kembar {
 namespace {
 
@@ -45,12 +47,15 @@ TEST_F(DelayHistoryTest, KeepsTheLongestOfEachSlotAcrossARestart) {
   EXPECT_THAT(history.Of("tebo", kNowUs + kDelaySlots * kSlotUs), Each(-1));
 }
 
-TEST_F(DelayHistoryTest, SkipsSlotsOfAnotherLength) {
-  std::ofstream(dir_ + "/delays") << "\"tebo\" 21600 " << kNowUs / kSlotUs - 1 << " 9 9\n"
-                                  << "\"tebo\" 900 " << kNowUs / kSlotUs << " 5 31000\n";
-  const auto day = DelayHistory(dir_).Of("tebo", kNowUs);
-  EXPECT_EQ(day[94], -1);
-  EXPECT_EQ(day[95], 5);
+TEST_F(DelayHistoryTest, KeepsTheMonthOfAnEarlierRelease) {
+  const int64_t slot = WallUs() / 1'000'000 / kEarlierSlotS;
+  std::ofstream(dir_ + "/delays") << "\"tebo\" 21600 " << slot - 200 << " 1 1\n\"tebo\" 21600 "
+                                  << slot << " 9 8\n\"tebo\" 900 " << kNowUs / kSlotUs
+                                  << " 5 31000\n";
+  std::ofstream(dir_ + "/delays-measured") << "\n";
+  EXPECT_EQ(DelayHistory(dir_).Of("tebo", kNowUs).back(), 5);
+  EXPECT_EQ(DelayHistory(dir_).EarlierOf("tebo"), (EarlierDelays{{slot, {9, 8}}}));
+  EXPECT_FALSE(std::filesystem::exists(dir_ + "/delays-measured"));
 }
 
 TEST_F(DelayHistoryTest, ForgetsOldSlotsAndLogsThatAreGone) {

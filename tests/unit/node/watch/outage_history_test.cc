@@ -11,6 +11,7 @@
 #include <fstream>
 #include <tuple>
 
+#include "node/service/files.h"
 #include "replicator/health/evidence/reports.h"
 #include "tests/unit/node/memory_log.h"
 
@@ -179,6 +180,15 @@ TEST_F(OutageHistoryTest, AStopOfTheAgentForTwoMinutesIsKept) {
   EXPECT_THAT(Account(), ElementsAre(Told{kNotRecorded, 1'200, 1'331, 1'200}));
 }
 
+TEST_F(OutageHistoryTest, AStopOfTheAgentSoonAfterAnOutageIsAnotherOne) {
+  Until(1'210);
+  Until(1'330, kLink);
+  Until(1'340);
+  Until(1'460, kAgent);
+  EXPECT_THAT(Account(), ElementsAre(Told{kNotRecorded, 1'331, -1, 1'331},
+                                     Told{kMirrorSilent, 1'210, 1'335, 1'200}));
+}
+
 TEST_F(OutageHistoryTest, AMirrorThatFallsBehindIsAnOutage) {
   Until(behind_s_ = 1'200);
   Until(1'400);
@@ -196,9 +206,42 @@ TEST_F(OutageHistoryTest, AShortInterruptionDoesNotHideTheLastOutage) {
   EXPECT_THAT(Account(), ElementsAre(Told{kMirrorSilent, 1'210, 1'335, 1'200}));
 }
 
+TEST_F(OutageHistoryTest, AnIdleNodeWritesNothingAndStillKnowsWhenItStopped) {
+  Until(1'210);
+  Until(1'400, kAgent);
+  const std::string text = *ReadFileIfAny(dir_ + "/outages");
+  Until(3'000, kAgent);
+  EXPECT_EQ(*ReadFileIfAny(dir_ + "/outages"), text);
+  Until(3'200, kThisNode);
+  Restart();
+  const Outage outage = history_->Of(Facts(), kLog, 0)->outages.at(0);
+  const auto own = std::ranges::find(outage.parts, kPrimarySilent, &Outage::cause);
+  ASSERT_NE(own, outage.parts.end());
+  EXPECT_EQ(own->start_us, 3'000 * kSecond);
+}
+
+TEST_F(OutageHistoryTest, ReadsTheFrozenExample) {
+  Until(1'500, kThisNode);
+  std::filesystem::copy_file(KEMBAR_SOURCE_DIR "/tests/formats/bytes/outages-1.txt",
+                             dir_ + "/outages");
+  Restart();
+  Until(1'501);
+  EXPECT_THAT(Account(), ElementsAre(Told{kMirrorSilent, 1'210, 1'331, 1'200}));
+}
+
+TEST_F(OutageHistoryTest, LeavesAFileOfALaterFormatAlone) {
+  const std::string text = "kembar-outages 2\n\"tebo/\" 1 0 0 1 0 0\n-1\n";
+  std::ofstream(dir_ + "/outages") << text;
+  Restart();
+  Until(1'210);
+  Until(1'330, kLink);
+  EXPECT_THAT(Account(), ElementsAre(Told{kMirrorSilent, 1'210, -1, 1'200}));
+  EXPECT_EQ(*ReadFileIfAny(dir_ + "/outages"), text);
+}
+
 TEST_F(OutageHistoryTest, BeginsAnewAfterAFileThatCannotBeRead) {
   Until(1'210);
-  std::ofstream(dir_ + "/outages") << "\"tebo/\" 1 x";
+  std::ofstream(dir_ + "/outages") << "kembar-outages 1\n\"tebo/\" 1 x";
   Restart();
   EXPECT_EQ(history_->Of(Facts(), kLog, 0)->watched_since_us, 1'210 * kSecond);
 }
