@@ -11,7 +11,7 @@ from office_applications import Bids
 from pg_case import PgTest
 from waits import wait_mirrored, wait_recorded
 
-EACH = 110  # of 1,200 files
+EACH = 110  # of 2,000 files, so that all three kinds together stay below a fifth
 
 
 class OldFiles(PgTest):
@@ -27,10 +27,9 @@ class OldFiles(PgTest):
 
         write("old", EACH, last_year)
         write("new", EACH)
-        write("cache", 1_200 - 2 * EACH, last_year)
+        write("cache", 2_000 - 2 * EACH, last_year)
         tebo.sql("INSERT INTO penawaran (id, paket, berkas) SELECT 100 + row_number() OVER (), 7, kind || n"
-                 " FROM unnest('{old,new}'::text[]) kind, generate_series(0, 109) n;"
-                 "INSERT INTO penawaran (id, paket) SELECT n, 7 FROM generate_series(1000, 1999) n")
+                 " FROM unnest('{old,new}'::text[]) kind, generate_series(0, 109) n")
         office.start_split_agents()
         wait_mirrored(office.cluster)
         wait_recorded(tebo)

@@ -52,8 +52,8 @@ class OnePlan(PgTest):
 
     def test_the_dry_run_names_a_function_that_no_restore_creates(self):
         office = Office(self, Bids())
-        office.tebo.server.sql(DATABASE, "CREATE FUNCTION public.digest(text, text) RETURNS bytea"
-                                         " AS '$libdir/pgcrypto', 'pg_digest' LANGUAGE c")
+        office.tebo.server.admin.sql(DATABASE, "CREATE FUNCTION public.digest(text, text) RETURNS bytea"
+                                               " AS '$libdir/pgcrypto', 'pg_digest' LANGUAGE c")
         office.start_split_agents()
         wait_mirrored(office.cluster)
         refused = [("refused-parts", ["FUNCTION public.digest(text, text)"], 0, 0, [])]
