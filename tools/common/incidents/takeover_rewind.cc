@@ -134,8 +134,10 @@ Result<TakeoverRewind> ReadGoingBack(const TakeoverRewindReader& reader,
   ASSIGN_OR_RETURN(const auto takeover, TakeoverBefore(reader.log, order.index));
   if (!takeover) return back;
   const uint64_t as_of = takeover->as_of;
-  ASSIGN_OR_RETURN(const Transit transit,
-                   FindTransit(reader.log, as_of, false, takeover->target_us));
+  Transit transit{.as_of = as_of};
+  if (takeover->target_us != 0) {
+    ASSIGN_OR_RETURN(transit, FindTransit(reader.log, as_of, false, takeover->target_us));
+  }
   // `good_files` is the earlier record to which damaged files have gone back; 0: none has.
   const uint64_t oldest =
       takeover->good_files != 0 ? takeover->good_files : std::min(as_of, transit.arrived);

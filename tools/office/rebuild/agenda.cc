@@ -351,8 +351,8 @@ Msg ZoneWarning(const ZoneFacts& zones) {
           : Msg("This server's time zone is {}, but the office's is {}.", {zones.here, there});
   const std::string name = TimezoneOfZone(there).empty() ? "ZONE" : TimezoneOfZone(there);
   Msg remedy = Msg("To keep them in {}, run this as root before you start SPSE:", {there});
-  if (there != zones.here) remedy += Msg::Plain("\n  timedatectl set-timezone " + name);
-  if (java_differs) remedy += Msg::Plain("\n  echo " + name + " >/etc/timezone");
+  if (there != zones.here) remedy += "\n  " + Msg::Plain("timedatectl set-timezone " + name);
+  if (java_differs) remedy += "\n  " + Msg::Plain("echo " + name + " >/etc/timezone");
   const Msg effect =
       zones.was_office && there != zones.here
           ? Msg("It was {} earlier, so decide in which of the two SPSE's deadlines are meant.",

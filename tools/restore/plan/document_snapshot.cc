@@ -200,10 +200,10 @@ Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::s
   for (files::PlacedDocument& placed : found->documents) {
     if (!is_suspect(placed)) continue;
     const std::string path = placed.document.path;
-    const std::vector<StatedFile>& stated = needs.documents[DocumentItem(EncodePath(path))].stated;
+    const auto& [needed_by, stated] = needs.documents[DocumentItem(EncodePath(path))];
     ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(history, stated, &placed));
     if (!taken) continue;
-    found->trusted.push_back({placed.package, path, {}});
+    found->trusted.push_back({needed_by.empty() ? placed.package : needed_by, path, {}});
     found->good.judged.insert(common::JsonPath(path));
     if (MismatchOf(placed.document, stated) == Flaw::kNone)
       std::erase_if(found->referenced.differing, [&](const auto& one) { return one.path == path; });
