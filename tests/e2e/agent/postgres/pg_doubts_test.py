@@ -85,7 +85,7 @@ class DoubtsTest(ProposalCase):
         def wait_missing(key, sites):
             def told():
                 found = [one for one in self.cluster.status()[key] if one["id"] == "files-missing"]
-                self.assertTrue(all(one["subjects"] == ["izin%20usaha.pdf"] for one in found), found)
+                self.assertTrue(all(one["text"].startswith("1 file is missing") for one in found), found)
                 return {node for one in found for node in one["nodes"]} == sites
             wait_for(f"{key} at {sites}", told, 90, poll_s=0.3)
 

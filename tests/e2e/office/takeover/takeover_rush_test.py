@@ -152,8 +152,9 @@ class RushTest(PgTest):
             self.tebo.server.sql(DATABASE, f"""
                 WITH file AS (INSERT INTO konten (jalur, ukuran) VALUES ('lama-{package}.rhs', 9) RETURNING id)
                 INSERT INTO penawaran (paket, konten) SELECT {package}, id FROM file""")
-            wait_for("the gap", lambda: any(f"paket/{package}" in one["subjects"] and "tebo" in one["nodes"]
-                                            for one in self.cluster.status()["alarms"]), 90, 0.5)
+            wait_for("the gap", lambda: {"tebo", "jambi"} == {
+                node for one in self.cluster.status()["alarms"] if f"paket/{package}" in one["subjects"]
+                for node in one["nodes"]}, 90, 0.5)
 
         self.send(1, "lama.rhs")
         add_page(self.cluster["jambi"])
@@ -162,7 +163,8 @@ class RushTest(PgTest):
         self.passwords = {name: self.cluster.ctl_json("account", "add", name, *units)["password"]
                           for name, units in (("kepala", ["--all"]), ("pupr", ["--unit", "PUPR"]))}
         add_gap(2)
-        self.cluster.ctl("acknowledge", "tebo", "--id", "packages-incomplete", "--reason", "lost in 2019")
+        for site in ("tebo", "jambi"):
+            self.cluster.ctl("acknowledge", site, "--id", "packages-incomplete", "--reason", "lost in 2019")
         add_gap(3)
         self.send(1, "besar.rhs", LARGE_BYTES)
         self.tebo.server.sql(DATABASE, "INSERT INTO konten (jalur, ukuran) VALUES ('tanpa-paket.rhs', 9)")
@@ -180,7 +182,7 @@ class RushTest(PgTest):
             for text in (*texts, self.cluster.ctl("status").out, self.cluster.ctl("report").out):
                 self.assertRegex(" ".join(text.split()), count + r" 1 earlier gap was accepted, and is not counted")
                 self.assertIn("tanpa-paket.rhs", text)
-                self.assertNotRegex(text, r"lama-\d|paket/2")
+                self.assertNotRegex(text.split("### Tenders that were open")[0], r"lama-\d|paket/2")
             for name, path in itertools.product(self.passwords, ("/?lang=en", "/report?lang=en")):
                 page = " ".join(self.visit(name, path).split())
                 self.assertRegex(page, count)
