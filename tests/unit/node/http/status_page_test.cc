@@ -248,7 +248,7 @@ TEST(StatusPage, IsNotGreenWithoutEvidence) {
   snapshot.logs["lpse-tebo"].proof = {.sites = {{"tebo"}, {"jambi"}}};
   const std::string page = Page(snapshot, "en");
   EXPECT_TRUE(Shows(page, "<h2>Not protected yet")) << page;
-  EXPECT_TRUE(Shows(page, "No data has been recorded yet"));
+  EXPECT_TRUE(Shows(page, "No data is being recorded"));
   EXPECT_FALSE(Shows(page, "ata up to"));
 }
 
