@@ -41,6 +41,12 @@ class OutageHistoryTest : public testing::Test, protected MemoryLog {
     started_s_ = now_s_;
   }
 
+  void Stop() {
+    NodeFacts node = Facts();
+    node.stopping = true;
+    history_->Note(node);
+  }
+
   NodeFacts Facts() const {
     NodeFacts node{.node = site_, .wall_us = now_s_ * kSecond, .source_silence_ms = 1'800'000};
     LogFacts& log = node.logs[kLog];
@@ -140,6 +146,7 @@ TEST_F(OutageHistoryTest, ARestartDuringAnOutageKeepsItsStart) {
 TEST_F(OutageHistoryTest, AMirrorSaysThatItWasOffAndDoesNotBlameThePrimary) {
   site_ = "jambi";
   Until(1'215);
+  Stop();
   Until(1'335, kThisNode);
   Restart();
   history_->Note(Facts());
@@ -155,11 +162,21 @@ TEST_F(OutageHistoryTest, AMirrorSaysThatItWasOffAndDoesNotBlameThePrimary) {
 
 TEST_F(OutageHistoryTest, APrimarySaysThatItWasOff) {
   Until(1'215);
+  Stop();
   Until(1'335, kThisNode);
   Restart();
   history_->Note(Facts());
   Until(1'336);
   EXPECT_THAT(Account(), ElementsAre(Told{kPrimarySilent, 1'215, 1'336, 1'200}));
+}
+
+TEST_F(OutageHistoryTest, ACrashKeepsTheLastLookAndTheRecoveryPointOfTheLastWrite) {
+  Until(1'215);
+  Until(1'335, kThisNode);
+  Restart();
+  history_->Note(Facts());
+  Until(1'336);
+  EXPECT_THAT(Account(), ElementsAre(Told{kPrimarySilent, 1'215, 1'336, 1'170}));
 }
 
 TEST_F(OutageHistoryTest, APrimaryThatIsBackHasLeftNothing) {
