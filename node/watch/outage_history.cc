@@ -101,7 +101,10 @@ Result<OutageHistory::Watched*> OutageHistory::Look(const NodeFacts& node, const
   Watched& watched = logs_[log + "/" + facts.control.log_uuid];
   std::vector<Outage>& seen = watched.outages;
   Outage& last = watched.last;
-  if (last.start_us == 0) watched.watched_since_us = last.start_us = now_us;
+  if (last.start_us == 0) {
+    watched.watched_since_us = last.start_us = now_us;
+    urgent_ = true;  // a crash in the log's first minute is an outage too
+  }
   // Another thread has been here with newer facts. Much older ones mean that the clock was set
   // back.
   if (now_us < last.start_us && last.start_us - now_us < kOutageMinUs) return &watched;

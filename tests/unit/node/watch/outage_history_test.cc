@@ -179,6 +179,16 @@ TEST_F(OutageHistoryTest, ACrashKeepsTheLastLookAndTheRecoveryPointOfTheLastWrit
   EXPECT_THAT(Account(), ElementsAre(Told{kPrimarySilent, 1'215, 1'336, 1'170}));
 }
 
+TEST_F(OutageHistoryTest, ACrashInTheFirstMinuteOfALogIsKept) {
+  history_->Note({.wall_us = now_s_ * kSecond});
+  Until(1'020);
+  Until(1'200, kThisNode);
+  Restart();
+  history_->Note(Facts());
+  Until(1'201);
+  EXPECT_THAT(Account(), ElementsAre(Told{kPrimarySilent, 1'020, 1'201, 1'000}));
+}
+
 TEST_F(OutageHistoryTest, APrimaryThatIsBackHasLeftNothing) {
   site_ = "jambi";
   Until(1'210);
