@@ -176,7 +176,8 @@ class StatementWriter : PageWording {
   bool MayHaveGap(int64_t until_us, const TakeoverNews& takeover) const {
     const auto is_earlier = [until_us](const auto& one) { return one.second.time_us < until_us; };
     return !log_.packages || log_.packages->incomplete + log_.packages->unproven > 0 ||
-           takeover.unsure || (takeover.found && takeover.found->time_us < until_us) ||
+           verdict_.captures_rows != verdict_.captures_files || takeover.unsure ||
+           (takeover.found && takeover.found->time_us < until_us) ||
            std::ranges::any_of(takeover.history.takeovers, is_earlier);
   }
 

@@ -5,6 +5,8 @@
 #include <functional>
 #include <utility>
 
+#include "replicator/schema/items.h"
+
 namespace kembar {
 namespace {
 
@@ -30,6 +32,10 @@ constexpr MsgPattern kNoAlarmOpen = MsgPattern("no alarm is open");
 constexpr MsgPattern kAlarmsOpen = MsgPattern("an alarm is open");
 constexpr MsgPattern kSafeAsOfLastRecord = MsgPattern(
     "all tender data up to {} is stored in {}. That is the last record: this log captures nothing");
+constexpr MsgPattern kOnlyRowsAreSafe =
+    MsgPattern("the database up to {} is stored in {}, but no uploads");
+constexpr MsgPattern kOnlyFilesAreSafe =
+    MsgPattern("the uploads up to {} are stored in {}, but no database");
 constexpr MsgPattern kUnknownAlarm =
     MsgPattern("a site raises an alarm that this version does not know");
 
@@ -115,6 +121,8 @@ class SafetyJudge {
 
   void JudgeCapture(const PartProof& capture) {
     const std::string name = "capture/" + capture.name;
+    if (capture.name.starts_with(kDatabaseSources)) verdict_.captures_rows = true;
+    if (capture.name.starts_with(kDocumentsSources)) verdict_.captures_files = true;
     if (capture.time_us == 0) {
       reasons_.push_back(
           capture.copied + capture.to_copy == 0
@@ -280,6 +288,9 @@ std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language 
   const std::vector<std::string> values = {TimestampText(verdict.safe_until_us, now_us, language),
                                            TextIn(language, InSites(names))};
   if (verdict.captures_nothing) return Fill(PatternIn(language, kSafeAsOfLastRecord), values);
+  if (verdict.captures_rows != verdict.captures_files)
+    return Fill(PatternIn(language, verdict.captures_rows ? kOnlyRowsAreSafe : kOnlyFilesAreSafe),
+                values);
   return Fill(PatternIn(language, MsgPattern("all tender data up to {} is stored in {}")), values);
 }
 

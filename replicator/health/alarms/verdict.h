@@ -51,6 +51,8 @@ struct LogVerdict {
   std::vector<std::string> mirrors = {};  // the other sites that hold everything up to then
   std::vector<SiteProof> sites = {};      // each with its own recovery point, the primary first
   bool captures_nothing = false;          // only imports and appends feed the log
+  // Both are true for a whole office. A person may have accepted the lack of one.
+  bool captures_rows = false, captures_files = false;
   std::vector<Evidence> evidence = {};
   // Why it is not safe, the worst first: the open alarms, and the evidence that is missing.
   std::vector<Alarm> reasons = {};

@@ -47,15 +47,17 @@ std::vector<client::NodeView> Well() {
 
 TEST_F(StatusTextTest, Safe) {
   const std::string text = Text(Well());
-  EXPECT_THAT(text, StartsWith("Safe: all tender data up to 15 Nov 2023 05:13:17 WIB is stored in "
-                               "Jambi and in Tebo.\nThere is nothing to do.\n\nLog lpse, "));
+  EXPECT_THAT(
+      text,
+      StartsWith("Safe: the database up to 15 Nov 2023 05:13:17 WIB is stored in "
+                 "Jambi and in Tebo, but no uploads.\nThere is nothing to do.\n\nLog lpse, "));
   EXPECT_THAT(text, HasSubstr("\nTebo      primary site    data up to 15 Nov 2023 05:13:17 WIB\n"
                               "Database  epns            sent 3 s ago\n"
                               "Packages  1,412 complete\n"));
   EXPECT_EQ(text.find("epoch"), text.npos);
   setenv("KEMBAR_LANG", "id", 1);
-  EXPECT_THAT(Text(Well()), StartsWith("Aman: semua data tender sampai 15 Nov 2023 05.13.17 WIB "
-                                       "tersimpan di Jambi dan di Tebo.\n"));
+  EXPECT_THAT(Text(Well()), StartsWith("Aman: database sampai 15 Nov 2023 05.13.17 WIB "
+                                       "tersimpan di Jambi dan di Tebo, tetapi unggahan tidak.\n"));
 }
 
 TEST_F(StatusTextTest, CountsThePackagesOfEachState) {
@@ -161,7 +163,7 @@ TEST_F(StatusTextTest, AMirrorThatHasLostTheLogHasNoMoment) {
 TEST_F(StatusTextTest, OldNodesProveAMomentFiveMinutesEarlier) {
   std::vector<client::NodeView> nodes = Well();
   for (client::NodeView& node : nodes) common::LogOf(&node)->clear_proof();
-  EXPECT_THAT(Text(nodes), StartsWith("Safe: all tender data up to 15 Nov 2023 05:08:06 WIB"));
+  EXPECT_THAT(Text(nodes), StartsWith("Safe: the database up to 15 Nov 2023 05:08:06 WIB"));
 }
 
 TEST_F(StatusTextTest, TwoPrimarySites) {

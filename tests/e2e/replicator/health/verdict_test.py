@@ -79,6 +79,7 @@ class DocumentsVerdict(DocumentsCase):
         self.assertEqual([one["nodes"] for one in cluster.status()["alarms"]], [["jambi"]])
         cluster.accept_lack(at="jambi")
         wait_verdict(cluster, True)
+        self.assertRegex(" ".join(cluster.ctl("status").out.split()), r"^Safe: the uploads up to .*, but no database\.")
 
         agent.terminate()
         cluster.ctl("source", "retire", "documents/uji")

@@ -187,8 +187,9 @@ TEST(StatusPage, ShowsTheMomentOfTheVerdictAndItsEvidence) {
   setenv("TZ", "WIB-7", 1);
   const std::string page = Page(Node(LogState::kProtected), "en");
   EXPECT_TRUE(Shows(page, "<title>Safe: Lpse-tebo<")) << page;
-  EXPECT_TRUE(
-      Shows(page, "<h2>All tender data up to 05:58:20 WIB is stored in Tebo and in Jambi.<"));
+  EXPECT_TRUE(Shows(
+      page,
+      "<h2>The database up to 05:58:20 WIB is stored in Tebo and in Jambi, but no uploads.<"));
   EXPECT_TRUE(Shows(page, "nothing to do in Jambi. This page does not show the alarms of other"));
   EXPECT_TRUE(
       Shows(page, "database is recorded</span><td class=wide>05:58:20 WIB<td class=n>1 h ago"));
