@@ -2,8 +2,8 @@
 #include "replicator/base/time.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <ctime>
+#include <format>
 #include <optional>
 #include <utility>
 
@@ -113,11 +113,9 @@ std::string JsonTime(int64_t time_us) {
   const std::time_t seconds = SecondsOf(time_us);
   std::tm utc{};
   gmtime_r(&seconds, &utc);
-  char text[96];
-  std::snprintf(text, sizeof text, "%04d-%02d-%02dT%02d:%02d:%02d.%06dZ", utc.tm_year + 1900,
-                utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
-                static_cast<int>(((time_us % kSecondUs) + kSecondUs) % kSecondUs));
-  return text;
+  return std::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}Z", utc.tm_year + 1900,
+                     utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
+                     ((time_us % kSecondUs) + kSecondUs) % kSecondUs);
 }
 
 std::string FormatTime(int64_t time_us, const char* form) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -51,9 +52,7 @@ class UsableNotes {
 };
 
 std::vector<uint64_t> IndicesOf(const Gathered& gathered) {
-  std::vector<uint64_t> indices;
-  indices.reserve(gathered.frames.size() + gathered.withheld.size());
-  for (const auto& frame : gathered.frames) indices.push_back(frame.first);
+  std::vector<uint64_t> indices(std::from_range, std::views::keys(gathered.frames));
   for (const auto& item : gathered.withheld) indices.push_back(item.first);
   std::ranges::sort(indices);
   return indices;

@@ -239,8 +239,7 @@ bool GoneRows::TakeLater(const Version& record) {
 // All versions count, because a row that has come back may have been deleted like any other.
 Status GoneRows::ReadLater(LogReader* log, const v1::AsOf& as_of) {
   constexpr size_t kListedApartMax = 32;
-  std::vector<std::string> packages;
-  for (const auto& [package, count] : ByPackage()) packages.push_back(package);
+  std::vector<std::string> packages(std::from_range, std::views::keys(ByPackage()));
   // The mapping may not know the table's new name yet.
   if (span_.heir != span_.table && !packages.empty() &&
       std::ranges::count(packages, kNoPackage) == 0)
@@ -300,10 +299,8 @@ std::vector<GoneRows::Fate> GoneRows::FatesOf(const std::vector<std::string>& it
   const std::vector<Fate> fates = Fates();
   std::unordered_map<uint64_t, Fate> by_item;
   for (size_t i = 0; i < rows_.size(); ++i) by_item[rows_[i].item] = fates[i];
-  std::vector<Fate> asked;
-  asked.reserve(items.size());
-  for (const std::string& item : items) asked.push_back(by_item[MixedHash(0, item)]);
-  return asked;
+  const auto fate_of = [&](const std::string& item) { return by_item[MixedHash(0, item)]; };
+  return std::vector(std::from_range, std::views::transform(items, fate_of));
 }
 
 }  // namespace kembar::history

@@ -178,8 +178,7 @@ Status ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows,
   for (auto& [parent, children] : std::exchange(wanted_, {}))
     RETURN_IF_ERROR(CheckParents(parent, std::move(children), rows, obstacles));
   // The transitive closure, with a worklist: a row is held back if its planned parent is.
-  std::vector<size_t> next;
-  for (const auto& one : *obstacles) next.push_back(one.first);
+  std::vector<size_t> next(std::from_range, std::views::keys(*obstacles));
   while (!next.empty()) {
     const size_t parent = next.back();
     next.pop_back();

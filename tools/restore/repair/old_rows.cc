@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <ranges>
 #include <utility>
 
 #include "replicator/base/escape.h"
@@ -44,10 +45,8 @@ void AddColumnValue(capture::Row* row, const std::string& column, capture::Value
 
 std::vector<capture::Value> ValuesInColumns(const capture::Row& row,
                                             const std::vector<std::string>& columns) {
-  std::vector<capture::Value> values;
-  values.reserve(columns.size());
-  for (const std::string& column : columns) values.emplace_back(row.Text(column));
-  return values;
+  const auto text_of = [&row](const std::string& one) { return capture::Value(row.Text(one)); };
+  return {std::from_range, std::views::transform(columns, text_of)};
 }
 
 // Nothing: the server refuses the query.

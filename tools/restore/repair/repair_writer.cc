@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -117,9 +118,7 @@ std::vector<RowBatch> InBatches(const std::vector<PlannedRow>& rows) {
 }
 
 std::vector<sql::RowKey> KeysOfBatch(const RowBatch& batch) {
-  std::vector<sql::RowKey> keys;
-  keys.reserve(batch.size());
-  for (const PlannedRow* const row : batch) keys.push_back(row->key);
+  std::vector<sql::RowKey> keys(std::from_range, std::views::transform(batch, &PlannedRow::key));
   return keys;
 }
 
