@@ -8,6 +8,7 @@
 #include "node/view/outage.h"
 #include "replicator/base/cause.h"
 #include "replicator/health/alarms/verdict.h"
+#include "replicator/health/conditions/gaps.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/memory_log.h"
 
@@ -69,6 +70,12 @@ class MomentsTest : public ::testing::Test, protected MemoryLog {
     const RecoveryPointFacts known{
         "tebo", node.wall_us, node.source_silence_ms, {last_}, {{"jambi", holding}}};
     EXPECT_OK(recovery_points_.Prove(kLog, known, &log));
+    const auto accepted = std::make_shared<AcceptedGaps>();
+    for (const Alarm& alarm : NodeAlarms(node)) {
+      if (alarm.condition == Condition::kNoDatabase)
+        accepted->Add({"siti", "this office has only uploads", GapsOf(alarm)});
+    }
+    log.accepted = accepted;
     return VerdictOf(node, kLog, NodeAlarms(node));
   }
 
