@@ -18,5 +18,5 @@ foreach(library libgcc_s.so.1 libstdc++.so.6)
 endforeach()
 cmake_path(GET file PARENT_PATH gcc_libraries)
 find_file(GCC_LICENCE NAMES RUNTIME.LIBRARY.EXCEPTION COPYING.RUNTIME copyright NO_DEFAULT_PATH REQUIRED
-  PATHS ${gcc_libraries}/../share/licenses/libstdc++ /usr/share/licenses/libgcc /usr/share/doc/libstdc++6)
+  PATHS ${gcc_libraries}/../../../../share/licenses/libstdc++ /usr/share/licenses/libgcc /usr/share/doc/libstdc++6)
 configure_file(${GCC_LICENCE} ${KEMBAR_RUNTIME}/copyright COPYONLY)
