@@ -97,6 +97,7 @@ class DocumentsAuditTest(DocumentsCase):
         self.identical(self.cluster)
         self.assertEqual(agent.terminate(), 0)
         index = self.cluster.status()["last_index"]
+        trusted = read(os.path.join(self.uploads, "paket/1/a.pdf"))
         self.change_unseen("paket/1/a.pdf")
 
         # Right after the change, the file is unsettled. Later it is reported.
@@ -116,7 +117,7 @@ class DocumentsAuditTest(DocumentsCase):
         self.assertEqual((found["differing"], found["troubles"]), (1, [trouble]))
         wait_for("the next audit to be equal", lambda: self.audits()[-1]["equal"])
         self.assertEqual(agent.documents("audit_repaired_total"), 1)
-        wait_for("the doubt", lambda: "paket/1/a.pdf (--as-of" in agent.get("/healthz")[1])
+        wait_for("the doubt", lambda: "paket/1/a.pdf" in agent.get("/healthz")[1])
         recorded = [r for r in self.cluster.records()
                     if r["item"].startswith("document/") and int(r["index"]) > index]
         self.assertEqual([r["package"] for r in recorded], ["paket/1"], "recorded anew, and nothing else")
@@ -124,10 +125,12 @@ class DocumentsAuditTest(DocumentsCase):
         code, files = self.audit()
         self.assertEqual((code, files["equal"], files["files"]), (0, True, 4))
         target, _ = self.restore_documents(self.cluster)
-        for name in ("paket/1/a.pdf", "paket/2/a.pdf"):
-            self.assertEqual(read(os.path.join(target, name)), read(os.path.join(self.uploads, name)))
+        self.assertEqual(read(os.path.join(target, "paket/1/a.pdf")), trusted)
         os.utime(os.path.join(self.uploads, "paket/1/a.pdf"))
         wait_for("no alarm", lambda: agent.get("/healthz")[0] == 200)
+        target, _ = self.restore_documents(self.cluster, name="accepted")
+        for name in ("paket/1/a.pdf", "paket/2/a.pdf"):
+            self.assertEqual(read(os.path.join(target, name)), read(os.path.join(self.uploads, name)))
         say("bytes changed with size, mode and time put back: named by both audits, recorded anew")
 
     def test_what_the_log_lost_or_has_too_much(self):

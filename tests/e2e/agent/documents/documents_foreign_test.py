@@ -104,10 +104,14 @@ class ForeignFilesTest(ForeignFilesCase):
         self.rewrite("stopped")
         os.chown(os.path.join(self.uploads, "a-same"), 1, 1)
         agent.start()
+        wait_for("the doubt", lambda: "stopped" in agent.get("/healthz")[1] and len(self.sizes("stopped")) == 2)
+        compared = self.compare_documents(self.cluster, "--dir", self.uploads).json()
+        self.assertEqual(compared["documents"]["differing"], 1, "a restore would bring the trusted version")
+        os.utime(os.path.join(self.uploads, "stopped"))  # a person accepts the new content
         self.identical(self.cluster)
         self.rewrite("running")
         self.identical(self.cluster)
-        self.assertEqual([len(self.sizes(name)) for name in ("a-same", "stopped", "running")], [1, 2, 2])
+        self.assertEqual([len(self.sizes(name)) for name in ("a-same", "stopped", "running")], [1, 3, 2])
 
     def test_a_time_after_2262_is_limited_with_a_warning(self):
         path = self.write("future", b"1")
