@@ -34,10 +34,15 @@ PRODUCT = ("tools", "node", "replicator", "proto/wire")  # the largest first
 TIDY_GROUPS = (["tests/unit"], ["tools"], ["node", "proto/wire"], ["tests"], ["replicator"])
 COSTLY = ("<spdlog/", "<nlohmann/json.hpp", "<rocksdb/", "<CLI/", ".grpc.pb.h")  # parts of the names of headers
 ENTRIES = ("main", "LLVMFuzzerTestOneInput")  # several files of a group define these
-# The speed of tests' own code does not matter, and GoogleTest's fixtures have protected destructors.
-NOT_IN_TESTS = ["--checks=-performance-*,-cppcoreguidelines-virtual-class-destructor"]
-# These checks are younger than the code in which they find something.
-ONLY_IN_NEW_CODE = set()
+# The speed of tests' own code does not matter, GoogleTest's fixtures have protected destructors, and a test's seed is
+# fixed on purpose.
+NOT_IN_TESTS = ["--checks=-performance-*,-cppcoreguidelines-virtual-class-destructor,-bugprone-random-generator-seed"]
+# These checks are younger than the code in which they find something, or have learned to see more since.
+ONLY_IN_NEW_CODE = {
+    "bugprone-assignment-in-if-condition", "bugprone-command-processor", "bugprone-inc-dec-in-conditions",
+    "bugprone-random-generator-seed", "bugprone-return-const-ref-from-parameter",
+    "bugprone-suspicious-stringview-data-usage", "bugprone-throwing-static-initialization",
+    "bugprone-unchecked-string-to-number-conversion", "performance-inefficient-vector-operation"}
 ANALYZER = ["--checks=-*,clang-analyzer-*,-clang-analyzer-cplusplus.NewDeleteLeaks",
             *(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))]
 

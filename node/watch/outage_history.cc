@@ -162,7 +162,7 @@ Result<OutageAccount> OutageHistory::Of(const NodeFacts& node, const std::string
                                         int64_t since_us) {
   MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const Watched* const watched, Look(node, log));
-  OutageAccount account = *watched;
+  OutageAccount account = static_cast<const OutageAccount&>(*watched);
   if (urgent_) Save(node.wall_us);  // the end that a reader gets must survive a crash
   lock.Unlock();
   ASSIGN_OR_RETURN(account.outages,

@@ -126,9 +126,10 @@ class TaskPagesTest(PgTest, ProofCase):
 
         self.application.send_bid(self.tebo)
         wait_recorded(self.tebo)
-        shown = self.restore_database(printed(RESTORE, "* --as-of 2019-*", {"2019-07-08T12:00:00+07:00": before}), rows)
-        record = re.search(r"kembarctl restore documents .*--as-of (\d+)\n\Z", shown)[1]
-        self.type(printed(RESTORE, "* --as-of 81236", {UPLOADS: "earlier", "81236": record}))
+        then = {"2019-07-08T12:00:00+07:00": before}
+        shown = self.restore_database(printed(RESTORE, "* postgres * --as-of 2019-*", then), rows)
+        self.assertRegex(shown, rf"kembarctl restore documents .*--as-of '?{re.escape(before)}'?\n\Z")
+        self.type(printed(RESTORE, "* documents * --as-of 2019-*", {UPLOADS: "earlier", **then}))
         self.assertEqual(contents(self.path("earlier")), files)
 
     def restore_after_an_upgrade(self):

@@ -40,6 +40,7 @@ std::vector<Msg> PasswordTasksOf(const TakeoverJournal& journal) {
 // Two running SPSEs would both accept bids, so these tasks come before all others.
 std::vector<Msg> TasksAtReturnedSites(const TakeoverJournal& journal) {
   std::vector<Msg> tasks;
+  tasks.reserve(journal.returned.size());
   for (const std::string& site : journal.returned) {
     tasks.push_back(
         Msg("Stop SPSE in {}. That site responds now, and what SPSE accepts there does not "
