@@ -387,7 +387,7 @@ Result<Engine::Statuses> Engine::ReadStatus(const std::string& log) {
 
 Result<Engine::Statuses> Engine::StatusOf(const std::string& log, Now now) const {
   Statuses all;
-  for (const std::string& one : log.empty() ? Logs() : std::vector{log}) {
+  for (const std::string& one : log.empty() ? Logs() : std::vector(1, log)) {
     if (const Replica* replica = pump_.Find(one)) all.emplace(one, replica->status(now));
   }
   if (all.empty() && !log.empty()) return UnknownLog(log, options_.node);
