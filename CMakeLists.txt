@@ -106,7 +106,9 @@ target_compile_options(kembar_warnings INTERFACE
   # clang's -Wshadow also warns of the variable in RETURN_IF_ERROR.
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow>
   # In a build of several files at once, g++ takes each of them for a header.
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
+  # While it optimises, g++ takes the unused half of a std::expected or std::optional for an uninitialised value.
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>)
 target_include_directories(kembar_warnings INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(kembar_warnings INTERFACE KEMBAR_VERSION="${PROJECT_VERSION}")
 

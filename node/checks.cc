@@ -290,7 +290,7 @@ void AddNodeChecks(const NodeConfig& config, CheckRun* run) {
       run->AddOne({"certificate", files}, [&config] { return CheckCertificate(config); });
   run->Add({"authorities", files, {tls}}, [] {
     const Status mistake = RevocationMistake();
-    return mistake.ok() ? Results() : Results{{"authorities", mistake}};
+    return mistake.ok() ? Results() : Results(1, {"authorities", mistake});
   });
   // The other checks need the certificate.
   const auto add = [run, tls](const std::string& what, const Awaited& awaited,
@@ -321,7 +321,7 @@ void AddNodeChecks(const NodeConfig& config, CheckRun* run) {
   add("bucket", has_bucket ? Awaited{Awaited::kBucket, config.blobs.bucket.endpoint} : data,
       [&config, has_bucket] {
         const Status bucket = CheckChunkBucket(config);
-        return has_bucket || !bucket.ok() ? Results{{"bucket", bucket}} : Results();
+        return has_bucket || !bucket.ok() ? Results(1, {"bucket", bucket}) : Results();
       });
   std::vector<CheckId> peers;
   for (const PeerConfig& peer : config.peers) {

@@ -216,12 +216,12 @@ class AgentChecks {
     });
     before_space_ = {nodes, log_};
     Add({"log", at_nodes_, {nodes, log_}}, [](const common::AgentConfig&, CheckedByAgent* shared) {
-      return shared->nodes_answer ? AgentResults{{"log", shared->log_result.value_or(Status())}}
+      return shared->nodes_answer ? AgentResults(1, {"log", shared->log_result.value_or(Status())})
                                   : AgentResults();
     });
     Add({"authorities", pem}, [](const common::AgentConfig&, CheckedByAgent*) {
       const Status mistake = RevocationMistake();
-      return mistake.ok() ? AgentResults() : AgentResults{{"authorities", mistake}};
+      return mistake.ok() ? AgentResults() : AgentResults(1, {"authorities", mistake});
     });
   }
 
