@@ -107,8 +107,9 @@ target_compile_options(kembar_warnings INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow>
   # In a build of several files at once, g++ takes each of them for a header.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
-  # While it optimises, g++ takes the unused half of a std::expected or std::optional for an uninitialised value.
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>)
+  # While it optimises, g++ takes the unused half of a std::expected or std::optional for an uninitialised value, and
+  # the elements of a braced list for a part of the function's result. Both change with every inlining.
+  "$<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized;-Wno-error=free-nonheap-object>")
 target_include_directories(kembar_warnings INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(kembar_warnings INTERFACE KEMBAR_VERSION="${PROJECT_VERSION}")
 
