@@ -151,7 +151,7 @@ class HubPage : HtmlPage {
       const bool any = office.stake && office.stake->packages > 0;
       Html(
           "<td class=n>{}<td class=n>{}<small>{}</small>",
-          {verdict.safe_until_us == 0 ? "–" : Timestamp(verdict.safe_until_us),
+          {verdict.SafeUntil() == 0 ? "–" : Timestamp(verdict.SafeUntil()),
            office.stake ? Worth(*office.stake) : "?", any ? Packages(office.stake->packages) : ""});
     }
     Html("</table>\n");
@@ -184,7 +184,7 @@ class HubPage : HtmlPage {
       } else {
         State(severity, office.name);
       }
-      Html("<span>{}</span></a>\n", {Age(office.verdict.safe_until_us)});
+      Html("<span>{}</span></a>\n", {Age(office.verdict.SafeUntil())});
     }
     Html("</div>\n");
     if (offices_.empty()) Paragraph(Say(MsgPattern("No office was found.")));

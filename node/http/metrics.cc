@@ -238,7 +238,7 @@ void AddAlarms(const MetricGroup& m, const NodeSnapshot& snapshot) {
     m.With("log", log)
         .Gauge("log_safe_until_timestamp_seconds",
                "The other site can restore all that was accepted before; 0: nothing.",
-               verdict.safe_until_us / 1'000'000);
+               verdict.SafeUntil() / 1'000'000);
     for (const Severity severity : {Severity::kCritical, Severity::kWarning}) {
       const MetricGroup group = m.With("log", log).With("severity", SeverityName(severity));
       group.Gauge("log_alarms", "Alarms of the log by severity.", of_log[{log, severity}]);

@@ -221,6 +221,12 @@ int64_t LogVerdict::UntilAt(const std::string& site) const {
   return found == sites.end() ? 0 : found->until_us;
 }
 
+int64_t LogVerdict::SafeUntil() const {
+  const Alarm* const lack = FindAlarmOf(
+      reasons, {Condition::kNoDocuments, Condition::kNoDatabase, Condition::kNothingCaptured});
+  return lack == nullptr ? safe_until_us : 0;
+}
+
 LogVerdict JudgeSafety(const VerdictFacts& facts) { return SafetyJudge(facts).Run(); }
 
 std::optional<int64_t> StaleRecoveryPoint(const LogFacts& log, const LogVerdict& verdict) {
@@ -295,10 +301,7 @@ std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language 
 }
 
 std::string SafeUntilSentence(const LogVerdict& verdict, int64_t now_us, Language language) {
-  const Alarm* const lack =
-      FindAlarmOf(verdict.reasons,
-                  {Condition::kNoDocuments, Condition::kNoDatabase, Condition::kNothingCaptured});
-  if (verdict.safe_until_us == 0 || lack != nullptr) return {};
+  if (verdict.SafeUntil() == 0) return {};
   return Fill(PatternIn(language, MsgPattern("Data up to {} is safe in {}.")),
               {TimestampText(verdict.safe_until_us, now_us, language),
                TextIn(language, InSites(verdict.mirrors))});

@@ -59,6 +59,9 @@ struct LogVerdict {
 
   // The recovery point of one site; 0: not known. After a failover, this is the one that counts.
   int64_t UntilAt(const std::string& site) const;
+  // What people and programs are told is safe. It is 0 while an alarm says that the database or the
+  // uploads are not recorded, because `safe_until_us` then describes only the rest.
+  int64_t SafeUntil() const;
 };
 
 LogVerdict JudgeSafety(const VerdictFacts& facts);
@@ -83,8 +86,7 @@ PartProof NotifierProof(const std::string& site, int64_t ran_us, const std::vect
 // The verdict in one sentence, without the severity and the full stop: "all tender data up to
 // 13:56:04 WIB is stored in Tebo and in Jambi", or else the worst reason.
 std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language language);
-// "Data up to 13:56:04 WIB is safe in Jambi." Empty: no recovery point is known, or an alarm says
-// that the database or the uploads are not recorded.
+// "Data up to 13:56:04 WIB is safe in Jambi." Empty: there is no SafeUntil.
 std::string SafeUntilSentence(const LogVerdict& verdict, int64_t now_us, Language language);
 
 }  // namespace kembar

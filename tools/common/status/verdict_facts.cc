@@ -159,7 +159,7 @@ Json VerdictJson(const LogVerdict& verdict) {
             {"text", one.text.English()}};
   });
   return {{"safe", verdict.safe},
-          {"safe_until", TimeOrNull(verdict.safe_until_us)},
+          {"safe_until", TimeOrNull(verdict.SafeUntil())},
           {"evidence", evidence}};
 }
 

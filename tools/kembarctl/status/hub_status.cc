@@ -53,7 +53,7 @@ common::Json HubJson(const std::vector<HubLog>& logs) {
             {"state", LogStateText(status.state())},
             {"severity", SeverityName(log.severity())},
             {"safe", log.verdict.safe},
-            {"safe_until", common::TimeOrNull(log.verdict.safe_until_us)},
+            {"safe_until", common::TimeOrNull(log.verdict.SafeUntil())},
             {"alarm", alarm.text()},
             {"since", common::TimeOrNull(alarm.since_us())},
             {"packages", log.packages()},
@@ -71,7 +71,7 @@ std::string HubTable(const std::vector<HubLog>& logs, bool with_sites) {
     std::optional<Alarm> alarm = FromProto(*log.alarm);
     std::string since;
     if (alarm && alarm->since_us != 0) since = FormatTimestamp(std::exchange(alarm->since_us, 0));
-    const int64_t until_us = log.verdict.safe_until_us;
+    const int64_t until_us = log.verdict.SafeUntil();
     table.push_back({log.name(), log.node->name,
                      alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(), since,
                      until_us == 0 ? "" : FormatTimestamp(until_us)});
@@ -143,7 +143,7 @@ std::string HubLogList::Text() const {
         logs, [](const HubLog& log) {
           return Columns(log.status->log(), log.node->label(), log.status->primary(),
                          SeverityName(log.severity()), log.packages(),
-                         common::TimeOrNull(log.verdict.safe_until_us));
+                         common::TimeOrNull(log.verdict.SafeUntil()));
         });
   } else {
     text = SayTable(
@@ -151,7 +151,7 @@ std::string HubLogList::Text() const {
         "SAFE UNTIL {safe_until:time}",
         logs, [](const HubLog& log) {
           return Columns(log.status->log(), log.status->primary(), SeverityName(log.severity()),
-                         log.packages(), common::TimeOrNull(log.verdict.safe_until_us));
+                         log.packages(), common::TimeOrNull(log.verdict.SafeUntil()));
         });
   }
   for (const HubLog& log : logs) {

@@ -553,7 +553,7 @@ std::string CheckLine(const common::LogView& view, const common::AlarmThresholds
     text = "log " + view.log + " is safe, " + std::to_string(view.commit_index) +
            " records are stored at all sites";
   }
-  if (!SafeUntilSentence(view.verdict, 0, Language::kEnglish).empty()) {
+  if (view.verdict.SafeUntil() != 0) {
     text += "; data up to " + FormatTime(view.verdict.safe_until_us) + " is in " +
             absl::StrJoin(view.verdict.mirrors, " and ");
   }

@@ -75,6 +75,9 @@ TEST_F(GapsTest, TheLackOfOneSourceCanBeAcceptedButNotThatOfBoth) {
     EXPECT_EQ(NodeAlarms(node_).at(0).condition,
               first == 0 ? Condition::kNoDocuments : Condition::kNoDatabase);
     EXPECT_EQ(NodeAlarms(node_).at(0).key, "") << "it ends only with --id and a reason";
+    LogVerdict half = VerdictOf(node_, kLogId, NodeAlarms(node_));
+    half.safe_until_us = 1;
+    EXPECT_EQ(half.SafeUntil(), 0);
     AcceptAll("on purpose");
     EXPECT_TRUE(IsSafe());
     log_.sources[1 - first].retired = true;
