@@ -222,21 +222,19 @@ Status SummaryUpdater::CountLoose(uint64_t rows, uint64_t documents, uint64_t ar
 // The other half of a newer row or deletion may still come, so that needs another count.
 Status SummaryUpdater::FindLooseLacks(uint64_t arriving_after) {
   state_.loose_lacks = nullptr;
-  if (loose().numbered_rows == 0) return {};
+  if (loose().numbered_rows + loose().rows == 0) return {};
   std::set<NameId> told;
   for (const auto& [package, known] : state_.packages)
     told.insert_range(std::views::transform(known.summary.flawed, &FlawedNeed::document));
   FileFinder finder(*store_, log_, state_.header.applied.index);
-  ASSIGN_OR_RETURN(const std::vector<FileEnd> absent, finder.AbsentFiles());
+  ASSIGN_OR_RETURN(const std::vector<AbsentFile> absent, finder.AbsentFiles());
   auto lacks = std::make_shared<std::vector<std::string>>();
-  for (const FileEnd& end : absent) {
-    if (std::max(end.last, end.index) > arriving_after) {
+  for (const AbsentFile& one : absent) {
+    if (std::max(one.row, one.deletion) > arriving_after) {
       state_.header.loose.outdated = true;
-    } else if (told.insert(end.document).second) {
-      ASSIGN_OR_RETURN(const Record record, ReadRecord(*store_, log_, end.last));
-      ASSIGN_OR_RETURN(const Attachment row, DecodeAttachment(record.payload));
+    } else if (told.insert(IdOfName(one.item)).second) {
       // The deletion is the mark, so a file that comes back and is lost again is a new gap.
-      lacks->push_back(SubjectOfLack(ParseItem(row.document.value_or("")).key, end.index));
+      lacks->push_back(SubjectOfLack(ParseItem(one.item).key, one.deletion));
     }
   }
   if (!lacks->empty()) state_.loose_lacks = lacks;

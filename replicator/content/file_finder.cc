@@ -292,17 +292,43 @@ Result<uint64_t> FileFinder::NewestDeletion(NameId id) {
   return found == all_deletions_->end() ? 0 : found->second;
 }
 
-Result<std::vector<FileEnd>> FileFinder::AbsentFiles() {
+Result<std::vector<AbsentFile>> FileFinder::AbsentFiles() {
+  std::vector<AbsentFile> absent;
+  ASSIGN_OR_RETURN(const std::string mapping, NewestMappingText(store_, log_, as_of_));
+  const bool has_paths = MappingHasRule(mapping, "document_column");
+  if (!has_paths && !MappingHasRule(mapping, "files")) return absent;
   if (!read_all_) RETURN_IF_ERROR(ReadAll());
-  std::vector<FileEnd> ends;
+  const auto lacks = [this](NameId id) {
+    return !std::ranges::binary_search(all_documents_, id, {}, &Found::id);
+  };
   for (const Step& step : all_steps_) {
-    if (step.kind != Step::kFile ||
-        std::ranges::binary_search(all_documents_, step.target, {}, &Found::id))
-      continue;
-    ASSIGN_OR_RETURN(const uint64_t deletion, NewestDeletion(step.target));
-    ends.push_back({.document = step.target, .index = deletion, .last = step.record});
+    if (step.kind == Step::kFolder) {
+      ASSIGN_OR_RETURN(
+          const auto inside,
+          FilesInFolder(store_, log_, as_of_, folders_.at(step.target), step.record, step.target));
+      for (const auto& [item, index] : inside) {
+        if (index == 0) absent.push_back({item, step.record});
+      }
+    } else if (step.kind == Step::kFile && lacks(step.target)) {
+      ASSIGN_OR_RETURN(const Record record, ReadRecord(store_, log_, step.record));
+      ASSIGN_OR_RETURN(const Attachment row, DecodeAttachment(record.payload));
+      absent.push_back({row.document.value_or(""), step.record});
+    }
   }
-  return ends;
+  if (has_paths) {
+    const ItemRange rows{
+        .package = kNoPackage, .item_prefix = kRowPrefix, .as_of = as_of_, .living = true};
+    RETURN_IF_ERROR(store_.VisitItems(log_, rows, [&](const ItemVersion& row) {
+      for (const std::string& item : row.documents) {
+        if (lacks(IdOfName(item))) absent.push_back({item, row.index});
+      }
+      return Visit::kNextItem;
+    }));
+  }
+  for (AbsentFile& one : absent) {
+    ASSIGN_OR_RETURN(one.deletion, NewestDeletion(IdOfName(one.item)));
+  }
+  return absent;
 }
 
 // Lists the files to which a watched step leads. A deleted file counts only if it was deleted after

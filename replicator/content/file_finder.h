@@ -60,6 +60,12 @@ struct FilesOfPackage {
   std::set<std::string> watched = {};
 };
 
+struct AbsentFile {
+  std::string item;
+  uint64_t row = 0;       // the record that names it
+  uint64_t deletion = 0;  // 0: the log never had it
+};
+
 // Reads the payloads of these records, which are ascending. `payload` is null if one is damaged.
 using EachPayload = std::function<void(size_t position, const std::string_view* payload)>;
 Status PickPayloads(const Store& store, const std::string& log, std::span<const uint64_t> indices,
@@ -82,9 +88,9 @@ class FileFinder {
   Result<Flaw> FlawOfNamed(const std::string& item);
   // Of a document that was asked for, or that a way has led to. 0: it was never deleted.
   Result<uint64_t> NewestDeletion(NameId id);
-  // An end for each row of a table of files whose document the log lacks, whether a package leads
-  // to it or not. `index` is that of the document's deletion, or 0. It reads everything.
-  Result<std::vector<FileEnd>> AbsentFiles();
+  // The documents that the log lacks, although a row outside the packages names them or their
+  // folder. A package may lead to that row. It reads everything.
+  Result<std::vector<AbsentFile>> AbsentFiles();
 
  private:
   // One thing that the attachment of a row says.

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <ranges>
+
 #include "replicator/content/file_finder.h"
 #include "replicator/content/inventory.h"
 #include "tests/unit/node/memory_log.h"
@@ -199,6 +201,23 @@ TEST_F(WatchedPackage, AFolderMissesADeletedFileButNotARenamedOne) {
   items_ = {};  // so the attachment is written again
   Write("pesan", {});
   EXPECT_EQ(Now().missing_documents, 1U);
+}
+
+TEST_F(WatchedPackage, RowsOutsideThePackagesMissTheirFilesHoweverTheyNameThem) {
+  Write("isi", {{"letak", "/srv/izin.pdf"}});
+  Write("pesan", {});
+  AppendRecord({.package = kNoPackage, .item = "row/s.foto/2", .documents = {"document/foto.jpg"}});
+  const std::vector<std::string> paths = {"izin.pdf", "pesan/1/a.pdf", "foto.jpg"};
+  const auto absent = [this] {
+    const auto found = FileFinder(store_, kLog, last_).AbsentFiles();
+    return *found |
+           std::views::transform([](const AbsentFile& one) { return ParseItem(one.item).key; }) |
+           std::ranges::to<std::vector>();
+  };
+  for (const std::string& path : paths) Upload(path, path);
+  EXPECT_THAT(absent(), testing::IsEmpty());
+  for (const std::string& path : paths) Remove(path);
+  EXPECT_THAT(absent(), testing::UnorderedElementsAreArray(paths));
 }
 
 TEST_F(WatchedPackage, AnEmptyFileIsAFlawOnlyIfItHadAContent) {
