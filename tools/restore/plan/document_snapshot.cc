@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/plan/shortfall.h"
@@ -192,18 +193,22 @@ Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
 }
 
 Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::string>& packages,
-                           DocumentSnapshot* found) {
+                           DocumentSnapshot* found, uint64_t asked_for) {
   ASSIGN_OR_RETURN(const auto suspects, files::SuspectContents::Read(history));
-  const auto is_suspect = [&suspects](const auto& one) { return suspects.Has(one.document); };
+  const auto is_suspect = [&](const auto& one) {
+    return one.index != asked_for && suspects.Has(one.document);
+  };
   if (std::ranges::none_of(found->documents, is_suspect)) return {};
   ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(history, packages, *found));
   for (files::PlacedDocument& placed : found->documents) {
     if (!is_suspect(placed)) continue;
     const std::string path = placed.document.path;
+    const Msg why = Msg("--path {} --as-of {} restores the suspect version",
+                        {ShellWord(common::JsonPath(path)), placed.index});
     const auto& [needed_by, stated] = needs.documents[DocumentItem(EncodePath(path))];
     ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(history, stated, &placed));
     if (!taken) continue;
-    found->trusted.push_back({needed_by.empty() ? placed.package : needed_by, path, {}});
+    found->trusted.push_back({needed_by.empty() ? placed.package : needed_by, path, why});
     found->good.judged.insert(common::JsonPath(path));
     if (MismatchOf(placed.document, stated) == Flaw::kNone)
       std::erase_if(found->referenced.differing, [&](const auto& one) { return one.path == path; });

@@ -100,8 +100,9 @@ Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
                                               const std::vector<std::string>& packages,
                                               const v1::AsOf& as_of, const Transit& transit);
 // The last step of each list: puts trusted versions in the place of suspect ones (suspects.h).
+// The version in the record `asked_for` stays, because a person has named it.
 Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::string>& packages,
-                           DocumentSnapshot* found);
+                           DocumentSnapshot* found, uint64_t asked_for = 0);
 Msg TrustedMsg(const std::set<std::string>& paths);
 // Why a row's file does not come back. `is_too_new`: Transit has excluded its versions.
 inline Msg WhyNoVersion(bool is_too_new) {

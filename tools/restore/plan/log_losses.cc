@@ -509,7 +509,8 @@ class LossFinder {
       trusted.Add(one.package, common::JsonPath(one.path), found_.referenced);
     trusted.cost.files = 0;  // none of them is lost
     if (!trusted.paths.empty())
-      Add({LossKind::kPassedOver, TrustedMsg(trusted.paths), trusted.paths, trusted.cost});
+      Add({LossKind::kPassedOver, TrustedMsg(trusted.paths), trusted.paths, trusted.cost,
+           found_.trusted.front().why});
     for (const LackedFiles& one : plan_->shortfall.incomplete) {
       for (const std::string& path : one.files) {
         if (!differing.paths.contains(path)) missing.Add(one.package, path, found_.referenced);

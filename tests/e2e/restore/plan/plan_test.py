@@ -5,6 +5,7 @@
 """For one boundary, every command that restores has the same plan and the same result."""
 import datetime
 import os
+import re
 
 from cluster import main, wait_for
 from documents_case import read
@@ -125,6 +126,11 @@ class OnePlan(PgTest):
         self.assertEqual(read(f"{tebo.dir}/2.doc"), b"bid 2")
         wait_for("the repaired file to be recorded",
                  lambda: brief(office.dry_run()) == [("passed-over", ["4.doc"], 0, 0, ["paket/4"])], 60)
+
+        told = cluster.ctl("restore", "documents", "--to", self.path("trusted"), "--path", "4.doc")
+        asked = re.search(r"--path 4.doc --as-of \d+", " ".join((told.out + told.err).split()))[0].split()
+        cluster.ctl("restore", "documents", "--to", self.path("suspect"), *asked)
+        self.assertEqual(files_in(self.path("suspect")), {"4.doc": b"b\0\0 \0"})
 
         planned = restore_with_each_command(office)
         self.assertEqual(planned[::2], ([("passed-over", ["4.doc"], 0, 0, ["paket/4"])], b"bid 4"))
