@@ -199,10 +199,12 @@ void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVer
                   const Result<OutageAccount>& account, const LogAccess* access, HtmlPage* page) {
   using enum OutageCause;
   if (node.delays == nullptr) return;
-  page->Section(MsgPattern("Last 30 days"),
-                page->Say(MsgPattern("One bar is one day. A high bar means trouble.")));
+  page->Section(
+      MsgPattern("Last 30 days"),
+      page->Say(MsgPattern("One bar is one day. A high bar means trouble for a minute or more.")));
   if (!account.ok()) page->Paragraph(page->Say(FailurePattern(account.status())));
-  const auto [outages, since_us, alone_us, backlog_us] = account.ok() ? *account : OutageAccount();
+  const auto [outages, since_us, alone_us, backlog_us, interrupted_us] =
+      account.ok() ? *account : OutageAccount();
   const LogFacts& facts = node.logs.at(log);
   const EarlierDelays earlier = node.delays->EarlierOf(log);
   const bool alone = facts.control.config.members.size() == 1;

@@ -350,7 +350,8 @@ class StatusPage : HtmlPage {
     if (verdict_.captures_nothing) return {};
     if (!outages_.ok()) return Say(FailurePattern(outages_.status())) + " ";
     const int64_t ended_us = outages_->outages.empty() ? 0 : outages_->outages.front().end_us;
-    const int64_t since_us = std::max({outages_->watched_since_us, outages_->alone_us, ended_us});
+    const int64_t since_us = std::max(
+        {outages_->watched_since_us, outages_->alone_us, outages_->interrupted_us, ended_us});
     if (since_us == kOutageLasts) return {};
     if (since_us < now_us - kUndisturbedUs)
       return Say(MsgPattern("Undisturbed for more than 30 days. "));

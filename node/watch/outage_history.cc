@@ -129,7 +129,7 @@ Result<OutageHistory::Watched*> OutageHistory::Look(const NodeFacts& node, const
   for (Outage& one : seen) {
     if (!one.lasts()) continue;
     if (!HasLasting(present, one.cause, one.site)) {
-      one.end_us = now_us;
+      one.end_us = watched.interrupted_us = now_us;
       urgent_ = true;
     } else if (one.IsOfSilentSite() && safe_us != 0) {
       one.safe_until_us = safe_us;  // a site may still check what it got before

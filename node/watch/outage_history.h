@@ -29,6 +29,7 @@ struct OutageAccount {
   // When the log last had no mirror, and when uploads last had a backlog; 0: never. Neither is an
   // outage.
   int64_t alone_us = 0, backlog_us = 0;
+  int64_t interrupted_us = 0;  // the end of the last outage, even if it is too short for the list
 };
 
 class OutageHistory {

@@ -132,6 +132,14 @@ TEST_F(OutageHistoryTest, AStopOfTheMirrorIsTheSameDuringAndAfterIt) {
   EXPECT_THAT(Account(), ElementsAre(second, first));
 }
 
+TEST_F(OutageHistoryTest, AShortOutageIsNotListedButEndsTheUndisturbedTime) {
+  Until(1'210);
+  Until(1'240, kLink);
+  Until(1'241);
+  EXPECT_THAT(Account(), IsEmpty());
+  EXPECT_EQ(history_->Of(Facts(), kLog, 0)->interrupted_us, 1'241 * kSecond);
+}
+
 TEST_F(OutageHistoryTest, ARestartDuringAnOutageKeepsItsStart) {
   Until(1'210);
   Until(1'290, kLink);
