@@ -276,11 +276,13 @@ struct DatabaseRepair {
 Result<DatabaseRepair> RepairDatabase(Context* context, const PlanRequest& request,
                                       RestorePlan* plan, restore::RepairOptions options) {
   options.on_wait = [](const Msg& text) { Note(text); };
+  options.patience = context->handle.timeout();
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   RETURN_IF_ERROR(common::CheckDatabaseToRepair(log.get(), options.dsn).Prepend(Msg("restore")));
-  if (!options.dry_run)
-    RETURN_IF_ERROR(restore::RebuildDamagedIndexes(context->handle, options.dsn, options.tables));
+  if (!options.dry_run) {
+    ASSIGN_OR_RETURN(options.damaged, restore::FindDamagedTables(context->handle, options.tables));
+  }
   ASSIGN_OR_RETURN(const history::TransactionBoundary newest,
                    history::FindBoundary(log.get(), {}, ""));
   ASSIGN_OR_RETURN(

@@ -63,6 +63,7 @@ class PackageRestorer {
     wanted_.rules.keep_refused = options_.keep_newer;
     wanted_.rules.given = given;
     wanted_.rules.on_wait = [](const Msg& text) { Note(text); };
+    wanted_.rules.patience = context_->handle.timeout();
     wanted_.rules.leaves_dropped_tables = true;
     // The first pass only compares, and takes no locks. Write or TryWrite then repeats it.
     wanted_.rules.dry_run = true;
@@ -103,7 +104,6 @@ class PackageRestorer {
     wish.keep = {options_.keep.begin(), options_.keep.end()};
     if (!options_.dsn.empty()) {
       ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options_.dsn));
-      // The application would have to queue behind a lock that this command waits for.
       RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '5s'"));
       RETURN_IF_ERROR(common::CheckDatabaseToRepair(log_.get(), connection_.get()));
       ASSIGN_OR_RETURN(wish.keys, postgres::ListForeignKeys(connection_.get()));
@@ -182,21 +182,14 @@ class PackageRestorer {
 
   Status RunRepair() {
     if (wanted_.rows.empty()) return {};
-    Result<restore::RepairReport> report =
-        restore::RepairRows(connection_.get(), log_.get(), wanted_.plan.database->captured,
-                            wanted_.rows, wanted_.rules);
-    // 55P03 is lock_not_available: the lock_timeout has passed.
-    if (!report.ok() && connection_->sqlstate() == "55P03") {
-      return report.status().WithHint(Msg("SPSE is busy with these tables; try again in a minute"));
-    }
-    ASSIGN_OR_RETURN(done_.rows, std::move(report));
+    ASSIGN_OR_RETURN(done_.rows, restore::RepairRows(connection_.get(), log_.get(),
+                                                     wanted_.plan.database->captured, wanted_.rows,
+                                                     wanted_.rules));
     return {};
   }
 
-  // The answer of a dry run stands without this. So it needs no right to write. It waits only as
-  // long as a short query, such as one of the agent, holds its lock.
+  // The answer of a dry run stands without this. So it needs no right to write, and tries once.
   Status TryWrite() {
-    RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '100ms'"));
     wanted_.rules.dry_run = false;
     wanted_.rules.rehearses = true;
     Status tried = RunRepair();

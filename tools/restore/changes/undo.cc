@@ -16,9 +16,9 @@
 #include "tools/common/postgres/server_state.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/restore/changes/capture_wait.h"
-#include "tools/restore/changes/lock_holders.h"
 #include "tools/restore/repair/old_rows.h"
 #include "tools/restore/repair/repair_writer.h"
+#include "tools/restore/repair/table_locks.h"
 #include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::changes {
@@ -83,30 +83,19 @@ class Undoer {
   Result<UndoReport> Write() {
     ASSIGN_OR_RETURN(standbys_, connection_->CommitLikeApplication());
     RETURN_IF_ERROR(FetchFiles());
-    const client::Deadline deadline = handle_.deadline();
-    client::Backoff pause(client::Millis(250), client::Millis(2'000));
-    for (bool first = true;; first = false) {
+    restore::TableLocker locker(connection_.get(), locks_);
+    UndoReport report;
+    const auto note = [this](const Msg& text) { handle_.audience()->Note(text); };
+    const Status written = locker.Retry(handle_.deadline(), note, [&]() -> Status {
       // The work has gone on while the person thought, or while the tables were in use.
       RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
       RETURN_IF_ERROR(CheckTablesUnchanged());
       RETURN_IF_ERROR(FollowLog());
-      ASSIGN_OR_RETURN(const LockHolders before, FindLockHolders(connection_.get(), locks_));
-      RETURN_IF_ERROR(EndAutovacuums(connection_.get(), before, deadline));
-      Result<UndoReport> report = TryWrite();
-      if (report.ok()) return report;
-      const std::string sqlstate = connection_->sqlstate();
-      if (!restore::IsLockTrouble(sqlstate))
-        return restore::WithAdviceFor(sqlstate, report.status());
-      RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
-      if (first) handle_.audience()->Note(Msg("The tables are in use. The undo tries again."));
-      if (pause.Wait(deadline)) continue;
-      // Those who have come and gone since the attempt are not in the way.
-      ASSIGN_OR_RETURN(LockHolders staying, FindLockHolders(connection_.get(), locks_));
-      std::erase_if(staying, [&](const LockHolder& one) {
-        return std::ranges::count(before, one.transaction, &LockHolder::transaction) == 0;
-      });
-      return LockConflictError(staying, connection_->where());
-    }
+      ASSIGN_OR_RETURN(report, TryWrite(&locker));
+      return {};
+    });
+    if (!written.ok()) return restore::WithAdviceFor(connection_->sqlstate(), written);
+    return report;
   }
 
   // Returns for how many seconds the tables were locked.
@@ -171,8 +160,7 @@ class Undoer {
     if (!plan.ok() && connection_->sqlstate() != "55P03") return plan;
     RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     if (plan.ok()) return plan;
-    ASSIGN_OR_RETURN(const LockHolders holders, FindHoldersAgainstReaders(connection_.get()));
-    return LockConflictError(holders, connection_->where());
+    return restore::ReadersAreBlocked(connection_.get());
   }
 
   // Paths may have been taken while the person thought. To read files takes too long for the locks.
@@ -220,25 +208,6 @@ class Undoer {
     return connection_->Execute("ROLLBACK");
   }
 
-  // A session of SPSE looks for a deadlock when it has waited for deadlock_timeout, and ends itself
-  // if it finds one. So all waits together end well before that, and none comes later.
-  Status Lock() {
-    constexpr int64_t kUnforeseenWaitMs = 10;
-    ASSIGN_OR_RETURN(const auto settings, postgres::ReadSettings(&*connection_));
-    const int64_t wait_ms =
-        std::min<int64_t>(postgres::kBelowDeadlockMs, NumberOf(settings, "deadlock_timeout") / 4);
-    const client::Deadline end = client::Deadline::After(client::Millis(wait_ms));
-    locked_ns_ = MonoNs();
-    for (auto lock = locks_.begin(); lock != locks_.end(); ++lock) {
-      RETURN_IF_ERROR(SetMillis("lock_timeout", end.remaining().count()));
-      Status locked = connection_->Execute(lock->statement);
-      if (locked.ok()) continue;
-      std::rotate(locks_.begin(), lock, lock + 1);  // SPSE may take this lock before the others
-      return locked;
-    }
-    return SetMillis("lock_timeout", std::min(wait_ms, kUnforeseenWaitMs));
-  }
-
   Status CheckTablesUnchanged() {
     ASSIGN_OR_RETURN(const restore::TableShapes now, restore::ReadTableShapes(connection_.get()));
     for (const auto& [name, table] : history_->tables()) {
@@ -256,13 +225,14 @@ class Undoer {
             Msg("run the same command again; it undoes nothing twice")};
   }
 
-  Result<UndoReport> TryWrite() {
+  Result<UndoReport> TryWrite(restore::TableLocker* locker) {
     constexpr int64_t kStalledMs = 30'000;
     RETURN_IF_ERROR(connection_->Execute("BEGIN ISOLATION LEVEL READ COMMITTED"));
     // If this command hangs or is suspended, the server frees SPSE.
     RETURN_IF_ERROR(SetMillis("idle_in_transaction_session_timeout",
                               std::max<int64_t>(kStalledMs, handle_.timeout().count())));
-    RETURN_IF_ERROR(Lock());
+    locked_ns_ = MonoNs();
+    RETURN_IF_ERROR(locker->Take(locks_));
     RETURN_IF_ERROR(CheckTablesUnchanged());
     RETURN_IF_ERROR(restore::SetSearchPath(connection_.get()));
     ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, &*history_, &*files_));

@@ -14,9 +14,7 @@
 #include "tools/common/history/log_reader.h"
 #include "tools/common/incidents/expiry.h"
 #include "tools/common/incidents/incident_reader.h"
-#include "tools/common/postgres/local_login.h"
 #include "tools/restore/plan/log_losses.h"
-#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 namespace {
@@ -229,9 +227,9 @@ Status CheckPromotion(const client::LogHandle& handle, const RestoreTarget& targ
           Msg("restore into a new database and directory with --as-of last-good")};
 }
 
-Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
-                             const std::set<TableName>& tables) {
-  if (tables.empty()) return {};
+Result<std::set<TableName>> FindDamagedTables(const client::LogHandle& handle,
+                                              std::set<TableName> tables) {
+  if (tables.empty()) return tables;
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
   ASSIGN_OR_RETURN(const IncidentRegistry registry,
                    client::ReadIncidentRegistry(node.get(), handle.log(), {}));
@@ -240,15 +238,8 @@ Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string&
     if (incident.kind != IncidentKind::kRowsVanished) continue;
     damaged.insert(incident.tables.begin(), incident.tables.end());
   }
-  for (const TableName& table : tables) {
-    if (!damaged.contains(table.Display())) continue;
-    ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
-    RETURN_IF_ERROR(SetSearchPath(connection.get()));
-    RETURN_IF_ERROR(connection->Execute("REINDEX TABLE " + postgres::QuoteTable(table)));
-    handle.audience()->Note(
-        Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
-  }
-  return {};
+  std::erase_if(tables, [&](const TableName& table) { return !damaged.contains(table.Display()); });
+  return tables;
 }
 
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,

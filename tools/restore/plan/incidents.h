@@ -48,10 +48,9 @@ Status RequireChoice(const client::LogHandle& handle, const RestoreTarget& targe
 // The same for warm standbys. They can only be promoted at the point at which they are held.
 Status CheckPromotion(const client::LogHandle& handle, const RestoreTarget& target);
 
-// Rebuilds the indexes of those `tables` from which rows have vanished. They still point to the
-// lost rows, so they would refuse these keys, or find other rows for them.
-Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
-                             const std::set<TableName>& tables);
+// Those of these `tables` from which rows have vanished.
+Result<std::set<TableName>> FindDamagedTables(const client::LogHandle& handle,
+                                              std::set<TableName> tables);
 
 // Closes an incident in the operator's name. That needs a primary.
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,

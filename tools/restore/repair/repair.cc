@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "replicator/log/record.h"
@@ -14,6 +15,7 @@
 #include "tools/common/postgres/standby_names.h"
 #include "tools/restore/repair/repair_plan.h"
 #include "tools/restore/repair/repair_writer.h"
+#include "tools/restore/repair/table_locks.h"
 #include "tools/restore/repair/taken_rows.h"
 #include "tools/restore/rows/compare.h"
 #include "tools/restore/rows/float_text.h"
@@ -53,8 +55,9 @@ class Repairer {
   // `present` has the database's tables.
   Repairer(postgres::Connection* connection, history::LogReader* log,
            const history::CapturedDatabase& present, const Lineage& lineage,
-           const FloatText& floats, const RowRules& rules)
+           const FloatText& floats, const RowRules& rules, TableLocker* locker)
       : connection_(connection),
+        locker_(locker),
         log_(log),
         present_(present.tables),
         lineage_(lineage),
@@ -133,10 +136,10 @@ class Repairer {
       logged.push_back(std::move(row));
     }
     SettleRenamed(&logged);
-    for (const TableName& table : tables) {
-      RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + postgres::QuoteTable(table) +
-                                           " IN SHARE ROW EXCLUSIVE MODE"));
-    }
+    std::vector<TableLock> locks;
+    for (const std::string& table : std::views::transform(tables, postgres::QuoteTable))
+      locks.push_back({"LOCK TABLE ONLY " + table + " IN SHARE ROW EXCLUSIVE MODE", table});
+    if (!locks.empty()) RETURN_IF_ERROR(locker_->Take(locks));
     return logged;
   }
 
@@ -383,6 +386,8 @@ class Repairer {
   // ---- Writing ----
 
   Status Write() {
+    ASSIGN_OR_RETURN(const std::vector<TableLock> locks, LocksToWrite(connection_, plan_));
+    RETURN_IF_ERROR(locker_->Take(locks));
     RETURN_IF_ERROR(WritePlanned(connection_, plan_));
     RETURN_IF_ERROR(
         AddLargeObjects(connection_, log_, plan_, {report_.boundary.index, rules_.earlier})
@@ -399,6 +404,7 @@ class Repairer {
   }
 
   postgres::Connection* const connection_;
+  TableLocker* const locker_;
   history::LogReader* const log_;
   const TableShapes& present_;
   const Lineage& lineage_;
@@ -422,7 +428,6 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, history::LogRe
                                 const history::CapturedDatabase& captured, const RowHistories& rows,
                                 const RowRules& rules) {
   ASSIGN_OR_RETURN(const std::string standbys, connection->CommitLikeApplication());
-  RETURN_IF_ERROR(connection->Execute(rules.dry_run ? "BEGIN READ ONLY" : "BEGIN"));
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
   history::CapturedDatabase present{.boundary = captured.boundary, .mapping = captured.mapping};
   if (rules.earlier != 0) {
@@ -431,19 +436,29 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, history::LogRe
         history::ReadCaptured(log, history::AtIndex(rules.earlier), captured.boundary.source));
     present.mapping = then.mapping;
   }
-  ASSIGN_OR_RETURN(present.tables, ReadTableShapes(connection));
-  RETURN_IF_ERROR(CheckGivenColumns(rules.given, present.tables));
-  ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection, present));
-  Result<RepairReport> report =
-      Repairer(connection, log, present, lineage, floats, rules).Run(rows);
-  if (!report.ok()) return sql::RolledBack(report.status());
+  TableLocker locker(connection);
+  RepairReport report;
+  const auto attempt = [&]() -> Status {
+    RETURN_IF_ERROR(connection->Execute(rules.dry_run ? "BEGIN READ ONLY" : "BEGIN"));
+    RETURN_IF_ERROR(connection->Execute("SET LOCAL lock_timeout = '5s'"));  // for reading
+    ASSIGN_OR_RETURN(present.tables, ReadTableShapes(connection));
+    RETURN_IF_ERROR(CheckGivenColumns(rules.given, present.tables));
+    ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection, present));
+    auto made = Repairer(connection, log, present, lineage, floats, rules, &locker).Run(rows);
+    if (!made.ok()) return sql::RolledBack(made.status());
+    report = *std::move(made);
+    return {};
+  };
+  RETURN_IF_ERROR(rules.rehearses ? attempt()
+                                  : locker.Retry(client::Deadline::After(rules.patience),
+                                                 rules.on_wait, attempt));
   const bool written =
-      !rules.dry_run && !rules.rehearses && (report->refused.empty() || rules.keep_refused);
+      !rules.dry_run && !rules.rehearses && (report.refused.empty() || rules.keep_refused);
   if (written && rules.before_commit) {
     if (const Status done = rules.before_commit(); !done.ok()) return sql::RolledBack(done);
   }
   // A rollback does not undo setval, so sequences are raised only just before the commit.
-  for (const LowSequence& low : report->sequences) {
+  for (const LowSequence& low : report.sequences) {
     if (written) RETURN_IF_ERROR(RaiseSequence(connection, low.name, low.needed));
   }
   if (written && !standbys.empty() && rules.on_wait) rules.on_wait(postgres::WaitsFor(standbys));

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/common/client/deadline.h"
 #include "tools/common/history/captured.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/postgres/heirs.h"
@@ -31,7 +32,11 @@ struct RepairOptions {
   bool overwrite = false;
   GivenValues given = {};
   bool dry_run = false;
+  // Their indexes are rebuilt first. They still point to the lost rows, so they would refuse these
+  // keys, or find other rows for them.
+  std::set<TableName> damaged = {};
   OnWait on_wait = {};
+  client::Millis patience{0};  // for how long it tries to get its locks
 };
 
 struct RowNote {
@@ -125,6 +130,7 @@ struct RowRules {
   // Is called when all rows are written and checked. Its error leaves the database as it was.
   std::function<Status()> before_commit = {};
   OnWait on_wait = {};
+  client::Millis patience{0};  // for how long it tries to get its locks
 };
 // Does the work of Repair for any rows. After an error, close the connection.
 Result<RepairReport> RepairRows(postgres::Connection* connection, history::LogReader* log,

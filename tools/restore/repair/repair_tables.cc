@@ -7,6 +7,8 @@
 #include "tools/restore/repair/lineage.h"
 #include "tools/restore/repair/repair.h"
 #include "tools/restore/repair/repair_plan.h"
+#include "tools/restore/repair/table_locks.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 namespace {
@@ -25,11 +27,29 @@ Result<std::set<TableName>> TablesAsTheyWere(const TableShapes& present, history
   return former;
 }
 
+Status RebuildIndexes(postgres::Connection* connection, const TableName& table,
+                      const RepairOptions& options) {
+  const std::string name = postgres::QuoteTable(table);
+  const std::vector<TableLock> locks = {{"LOCK TABLE " + name, name, /*stops_readers=*/true}};
+  TableLocker locker(connection, locks);
+  RETURN_IF_ERROR(locker.Retry(client::Deadline::After(options.patience), options.on_wait, [&] {
+    RETURN_IF_ERROR(connection->Execute("BEGIN"));
+    RETURN_IF_ERROR(SetSearchPath(connection));
+    RETURN_IF_ERROR(locker.Take(locks));
+    return connection->Execute("REINDEX TABLE " + name + "; COMMIT");
+  }));
+  if (options.on_wait)
+    options.on_wait(Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
+  return {};
+}
+
 }  // namespace
 
 Result<RepairReport> Repair(history::LogReader* log, const history::CapturedDatabase& captured,
                             const RepairOptions& options) {
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
+  for (const TableName& table : options.damaged)
+    RETURN_IF_ERROR(RebuildIndexes(connection.get(), table, options));
   ASSIGN_OR_RETURN(postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
   // The table also lacks the rows of a partition that was dropped since.
   ASSIGN_OR_RETURN(const TableShapes present, ReadTableShapes(connection.get()));
@@ -46,7 +66,8 @@ Result<RepairReport> Repair(history::LogReader* log, const history::CapturedData
                      .dry_run = options.dry_run,
                      .given = options.given,
                      .named = options.tables,
-                     .on_wait = options.on_wait});
+                     .on_wait = options.on_wait,
+                     .patience = options.patience});
 }
 
 }  // namespace kembar::restore

@@ -123,8 +123,8 @@ Status LeftOutFile::Begin() {
                      rules_.continues&& is_ours ? ReadFileIfAny(path_) : std::string());
     // An earlier release has written its statements without quotes.
     const bool is_safe = before.empty() || before.starts_with(LeftOutHead(rules_));
-    RETURN_IF_ERROR(WriteFile(path_, is_safe ? before : LeftOutHead(rules_) + AsSqlComments(before),
-                              kPrivateFile));
+    RETURN_IF_ERROR(
+        WriteFile(path_, is_safe ? before : LeftOutHead(rules_) + AsSqlComments(before)));
   }
   const int how = follows ? O_CREAT | (rules_.continues ? 0 : O_TRUNC) : O_NOFOLLOW;
   file_ = Fd(::open(path_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC | how, 0600));

@@ -3,8 +3,9 @@
 # Tier: first
 """A wrong UPDATE and a wrong DELETE are found and undone, and all later work stays."""
 import re
+import subprocess
 
-from cluster import main, wait_for
+from cluster import main, program, wait_for
 from interfaces import assert_keys_kept
 from old_rows_case import MAPPING
 from pg_session import ask, open_session
@@ -113,6 +114,29 @@ class Undo(UndoCase):
         self.undo(slip, "--timeout", 90)  # the vacuum would take twice as long
         self.assertIn("canceling autovacuum task", self.server.log_tail(1000))
         self.assert_as_twin()
+
+    def test_spse_commits_while_a_repair_meets_an_open_transaction(self):
+        self.open_twins()
+        other = open_session(self, self.server)
+        for words in (("change", "undo"), ("restore", "package", "paket/1"),
+                      ("restore", "postgres", "--table", "public.tawar")):
+            then = self.cluster.status()["commit_index"]
+            slip = self.slip("DELETE FROM tawar WHERE paket = 1")
+            more = {"undo": [slip], "package": [], "postgres": ["--as-of", then]}[words[1]]
+            ask(other, "BEGIN; UPDATE tawar SET harga = harga WHERE paket = 2")
+            command = self.enterContext(subprocess.Popen(
+                [program("kembarctl"), "--node", self.cluster.addresses, "--yes", "--timeout", "120", *words,
+                 *map(str, more), "--dsn", self.dsn], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+            self.addCleanup(command.kill)
+            self.read_until(command, "The tables are in use")
+            for _ in range(20):  # each would fail if it had to queue behind the repair
+                self.sql("SET lock_timeout = '3s'; UPDATE tawar SET harga = harga WHERE paket = 3; SELECT pg_sleep(0.1)")
+            self.assertIsNone(command.poll())
+            ask(other, "ROLLBACK")
+            said = command.communicate()[0]
+            self.assertEqual(command.returncode, 0, said)
+            self.assert_as_twin()
+            self.wait_captured(self.agent)
 
     def check_list(self, update, delete):
         answer = self.cluster.ctl_json("change", "list")
