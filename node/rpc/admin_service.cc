@@ -294,6 +294,8 @@ class AdminService final : public v1::Admin::Service {
       }
       if (!request->signed_order().empty()) order.state.order = request->signed_order();
       ASSIGN_OR_RETURN(const auto before, engine_->ReadStatus(log));
+      if (order.state.config.mode != before.at(log).control.config.mode)
+        RETURN_IF_ERROR(gate_.CheckInCharge(*call, log));
       // A repeated order begins no epoch, so it needs no approval.
       if (gate_.knows_callers() && order.epoch > before.at(log).history.LastEpoch()) {
         if (MustBeLossy(before.at(log), order.state)) order.state.lossy = true;
@@ -347,6 +349,11 @@ class AdminService final : public v1::Admin::Service {
       RETURN_IF_ERROR(FromProto(request->config(), &order.config).Prepend(Msg("config")));
       RETURN_IF_ERROR(CheckText("actor", order.actor));
       RETURN_IF_ERROR(CheckText("reason", order.reason));
+      ASSIGN_OR_RETURN(const auto before, engine_->ReadStatus(log));
+      const Config &now = before.at(log).control.config, &next = order.config;
+      if (now.mode != next.mode || now.solo_after_ms != next.solo_after_ms ||
+          now.sync_mirrors != next.sync_mirrors)
+        RETURN_IF_ERROR(gate_.CheckInCharge(*call, log));
       return Order(*call, log, std::move(order), response);
     });
   }

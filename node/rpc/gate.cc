@@ -145,6 +145,15 @@ Result<std::string> AccessGate::LogToAppend(const grpc::ServerContextBase& call,
   return Status(Code::kDenied, Msg("{} may not append as {}", {CallerOf(call), source}));
 }
 
+Status AccessGate::CheckInCharge(const grpc::ServerContextBase& call,
+                                 const std::string& log) const {
+  const std::string foreign = ForeignInstitution(call);
+  if (access_ == nullptr || foreign.empty() || foreign == office_of_(log)) return {};
+  return {Code::kDenied,
+          Msg("only people of the office {}, or of its primary site, may change this", {log}),
+          Msg("somebody of that site types this command")};
+}
+
 Status AccessGate::CheckAuthors(const grpc::ServerContextBase& call, const std::string& log,
                                 const std::string& source, std::span<const Draft> drafts) const {
   std::optional<KnownCaller> caller;
@@ -158,6 +167,7 @@ Status AccessGate::CheckAuthors(const grpc::ServerContextBase& call, const std::
     caller->administers = who->kind == Identity::Kind::kPerson && may(Right::kAdminister, "");
     caller->only_reports = IsForReports(source) && !may(Right::kAppend, source);
     caller->may_append_as = [&may](const std::string& as) { return may(Right::kAppend, as); };
+    caller->in_charge = [&] { return CheckInCharge(call, log); };
   }
   // A note is judged like a put, because older readers may take it for one.
   for (const Draft& draft : drafts) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -44,8 +45,11 @@ void LimitThreadsOfCallers();
 
 class AccessGate {
  public:
+  // Returns the institution of the office whose log this is; empty: it is not known.
+  using OfficeOf = std::function<std::string(const std::string& log)>;
   // Without `access` everybody may do everything.
-  AccessGate(Engine* engine, AccessControl* access) : engine_(engine), access_(access) {}
+  AccessGate(Engine* engine, AccessControl* access, OfficeOf office_of = {})
+      : engine_(engine), access_(access), office_of_(std::move(office_of)) {}
 
   // Returns the log `asked`. If that is empty, returns the only log on which the caller has
   // `right`. kDenied: the caller lacks the right. kNotFound: there is no such log. kInvalid:
@@ -59,6 +63,9 @@ class AccessGate {
   // the result of LogToAppend.
   Status CheckAuthors(const grpc::ServerContextBase& call, const std::string& log,
                       const std::string& source, std::span<const Draft> drafts) const;
+  // For an order to the primary that changes the office and raises no alarm. Whatever access.toml
+  // says, it must come from the office's institution or from that of this node.
+  Status CheckInCharge(const grpc::ServerContextBase& call, const std::string& log) const;
   // These check only the right, so the log need not exist. Check also logs a refusal.
   Status Check(const grpc::ServerContextBase& call, const AccessRequest& request) const;
   AccessDecision Judge(const grpc::AuthContext& connection, const AccessRequest& request) const;
@@ -93,6 +100,7 @@ class AccessGate {
 
   Engine* const engine_;
   AccessControl* const access_;
+  const OfficeOf office_of_;
   StreamLimit streams_{64};
 };
 

@@ -126,7 +126,7 @@ void RevocationExchange::Save() {
     LogInfo("received_revocations_applied count={}", count);
   }
   if (!unsaved_) return;
-  const Status saved = WriteFile(file_, received_.Encode(), kPrivateFile);
+  const Status saved = WriteFile(file_, received_.Encode());
   unsaved_ = !saved.ok();
   if (std::exchange(logged_, saved.message()) != saved.message() && unsaved_)
     LogError("revocations_unwritten error=\"{}\"", saved.ToString());

@@ -142,11 +142,6 @@ void TakeExclusions(const Record& record, std::map<std::string, Alarm>* notes) {
   if (auto note = ExclusionNote(record.payload, source)) (*notes)[source] = *std::move(note);
 }
 
-std::string OriginalSiteOf(std::string_view first_payload) {
-  const Result<ControlState> control = DecodeControl(first_payload);
-  return control.ok() ? control->primary : "";
-}
-
 // The database or folder that the agent has claimed. It is printed in commands, so one that would
 // have to be shortened or cleaned is left out.
 std::string PlaceOfClaim(const Record& record) {
@@ -175,6 +170,11 @@ std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
 }
 
 }  // namespace
+
+std::string OriginalSiteOf(std::string_view first_payload) {
+  const Result<ControlState> control = DecodeControl(first_payload);
+  return control.ok() ? control->primary : "";
+}
 
 // Notes the last takeover, and the data that came too late for it. Late data in a quarantine is
 // left out, because a quarantine has a warning of its own.

@@ -40,6 +40,9 @@ struct StatusTime {
   int64_t mono_ms = MonoMs();
 };
 
+// The first primary site of a log, from the payload of its first record; empty: it is unreadable.
+std::string OriginalSiteOf(std::string_view first_payload);
+
 class SourceTracker final : public Fold {
  public:
   // The store must outlive this object. Only people of `institution` can end the alarms of `node`.

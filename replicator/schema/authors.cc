@@ -131,8 +131,9 @@ std::vector<ItemRule> RulesOfErasures() {
            .expires = true}};
 }
 
-std::vector<ItemRule> RulesOfOrdersAndReports() {
-  return {
+// They change what the office is told, or who may see its tenders, and raise no alarm.
+std::vector<ItemRule> RulesOfOffice() {
+  std::vector<ItemRule> rules = {
       {.name = "incidents",
        .prefixes = {kIncidentPrefix, kExpiryPrefix},
        .authors = kByAgent | kByPeople,
@@ -175,7 +176,13 @@ std::vector<ItemRule> RulesOfOrdersAndReports() {
        .prefixes = {kAccountPrefix, kPageSettingsItem},
        .authors = kByPerson,
        .needs = WriteNeeds::kOrder,
-       .who = kWhoPerson},
+       .who = kWhoPerson}};
+  for (ItemRule& rule : rules) rule.of_office = true;
+  return rules;
+}
+
+std::vector<ItemRule> RulesOfReports() {
+  return {
       {.name = "acknowledgements",
        .prefixes = {kAcknowledgedPrefix},
        .authors = kByPeople,
@@ -309,7 +316,8 @@ std::span<const ItemRule> ItemRules() {
   // It is never destroyed, because other threads may read it while the program ends.
   static const std::vector<ItemRule>* const rules = [] {
     auto* const all = new std::vector<ItemRule>(RulesOfData());
-    for (const auto& more : {RulesOfWriters(), RulesOfErasures(), RulesOfOrdersAndReports()}) {
+    for (const auto& more :
+         {RulesOfWriters(), RulesOfErasures(), RulesOfOffice(), RulesOfReports()}) {
       all->insert(all->end(), more.begin(), more.end());
     }
     return all;
@@ -360,6 +368,12 @@ Status CheckAuthor(const KnownCaller* caller, std::string_view source, std::stri
   if (caller->only_reports && rule.needs != WriteNeeds::kReport && rule.about != About::kAgent) {
     return LacksRightToWrite(*caller, item, Msg("more than the right \"report\""));
   }
+  // A warm standby is the business of the institution that keeps it.
+  const std::string own_standbys =
+      std::string(kRetiredPrefix) + kStandbyPrefix + caller->who.institution + "/";
+  if (rule.of_office && caller->who.kind == Identity::Kind::kPerson &&
+      !item.starts_with(own_standbys))
+    RETURN_IF_ERROR(caller->in_charge());
   // Such a source speaks in the name of somebody else.
   if (source.starts_with(kImportedPeople) || AuthorOf(source) == kByResubmission) {
     return CheckAdministers(*caller, item);

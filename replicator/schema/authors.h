@@ -66,6 +66,7 @@ struct ItemRule {
   bool anywhere = false;       // false: in a package, an item of this name is other data
   bool any_agent = false;      // false: an agent's source must name the capture
   bool expires = false;        // it means something only at its own time and place in the log
+  bool of_office = false;      // among people, it is only for those who are KnownCaller::in_charge
 };
 // The first row that fits an item decides. The last two fit everything else.
 std::span<const ItemRule> ItemRules();
@@ -84,6 +85,8 @@ struct KnownCaller {
   bool administers = false;   // this log
   bool only_reports = false;  // it has `report`, but no `append` for the source
   std::function<bool(const std::string& source)> may_append_as;
+  // Fails unless it belongs to the office's institution, or to that of the primary.
+  std::function<Status()> in_charge;
 };
 // The primary's decision about one record. Without certificates, `caller` is null. kDenied: the
 // error says who may write this item.

@@ -32,6 +32,22 @@ class AuthorsTest(AuthorsCase):
             self.assertIn(why, " ".join(done.err.split()))
         self.assertEqual(len(cluster.records()), before)
 
+    def test_only_the_office_and_its_primary_site_change_the_office(self):
+        cluster = self.make_institutions()
+        cluster.start()
+        cluster.create_log("tebo")
+        orders = (("account", "add", "tamu", "--all"), ("page", "set", "--office", "Tebo"),
+                  ("incident", "expect", "--for", "7d"), ("config", "set", "--mode", "max-availability"))
+        for order in orders:
+            done = self.try_as("mirror", *order)
+            self.assertEqual(done.code, 1, str(done))
+            self.assertIn("only people of the office tebo", " ".join(done.err.split()))
+        done = self.try_as("mirror", "switchover", "--to", "jambi")
+        self.assertEqual(done.code, 0, str(done))
+        for caller, order in zip(("mirror", "admin", "mirror", "admin"), orders):
+            done = self.try_as(caller, *order)
+            self.assertEqual(done.code, 0, str(done))
+
     def test_the_reader_of_exports_has_the_same_table(self):
         counts = runpy.run_path(os.path.join(SOURCE, "tools", "reader", "kembar_read.py"))["counts"]
         for _, package, item, authors, _ in lines_of("item"):

@@ -68,6 +68,9 @@ class AuthorsTest : public ::testing::Test {
       return rights.contains("append") ||
              (rights.contains("append:agent/*") && source.starts_with("agent/"));
     };
+    known.in_charge = [&known] {
+      return known.who.institution == known.node.institution ? Status() : Status(Code::kDenied, {});
+    };
     std::vector<std::string> tried = {"kembarctl/spiffe://" + caller[1]};
     for (const std::string& name : WordsOfCell(caller[3])) tried.push_back(sources_.at(name));
     return std::ranges::any_of(tried, [&](const std::string& source) {
