@@ -17,6 +17,10 @@
 
 namespace kembar::common {
 
+inline constexpr char kCreateCanary[] =
+    "CREATE SCHEMA IF NOT EXISTS kembar; "
+    "CREATE TABLE IF NOT EXISTS kembar.canary (source text PRIMARY KEY, at timestamptz NOT NULL);";
+
 using capture::Lsn;
 
 inline constexpr int kVersionTruncate = 110'000;

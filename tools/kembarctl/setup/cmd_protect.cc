@@ -18,6 +18,7 @@
 #include "tools/office/site/initial_sync.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/mappings.h"
+#include "tools/office/site/other_replication.h"
 #include "tools/office/takeover/unprotect.h"
 
 namespace kembar::ctl {
@@ -239,6 +240,8 @@ Result<office::ProtectionPlan> AgreeOnProtection(Context* context, const client:
   const office::RecordedSources& recorded = protection.recorded;
   if (!recorded.database.empty()) {
     ASSIGN_OR_RETURN(protection.postgres, office::ReadFactsForProtection(handle, recorded));
+    ASSIGN_OR_RETURN(const auto server, office::ConnectToLocal({recorded.database, recorded.port}));
+    RETURN_IF_ERROR(office::CheckOtherReplication(server.get()));
   }
   RETURN_IF_ERROR(office::CheckSpaceForProtection(handle, &protection));
   if (protection.postgres) {

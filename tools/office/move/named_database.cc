@@ -20,6 +20,7 @@
 #include "tools/common/target/identity.h"
 #include "tools/common/target/start_facts.h"
 #include "tools/office/site/local_postgres.h"
+#include "tools/office/site/other_replication.h"
 #include "tools/office/site/site_files.h"
 #include "tools/office/takeover/leave.h"
 
@@ -43,6 +44,7 @@ Result<NamedDatabase> PlanLocalDatabase(const FoundDatabase& database, const std
   ASSIGN_OR_RETURN(named.plan, PlanPostgres(named.facts));
   const bool admits_agent = named.plan.rights.empty() && named.plan.hba_line.empty();
   ASSIGN_OR_RETURN(named.connection, admits_agent ? LogInAsService(dsn) : ConnectToLocal(database));
+  RETURN_IF_ERROR(CheckOtherReplication(named.connection.get()));
   return named;
 }
 
@@ -134,6 +136,7 @@ Result<NamedDatabase> RemoteDatabase(const common::AgentConfig& config, const Ds
   NamedDatabase named;
   ASSIGN_OR_RETURN(named.connection, postgres::OpenForOperator(DsnOfKeywords(given)));
   ASSIGN_OR_RETURN(named.facts, ReadPostgresFactsAt(named.connection.get()));
+  RETURN_IF_ERROR(CheckOtherReplication(named.connection.get()));
   named.facts.hba_admits = true;  // the plan knows only the socket, so a login is tried instead
   ASSIGN_OR_RETURN(named.plan, PlanPostgres(named.facts));
   ASSIGN_OR_RETURN(const std::string password,

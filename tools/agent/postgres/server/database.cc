@@ -381,9 +381,7 @@ Status SourceDatabase::PrepareCanary() {
   ASSIGN_OR_RETURN(const Value table, connection_->QueryValue(kFindCanary));
   if (table) return {};
   return connection_->Execute(
-      "CREATE SCHEMA IF NOT EXISTS kembar; "
-      "CREATE TABLE IF NOT EXISTS kembar.canary (source text PRIMARY KEY, at timestamptz NOT "
-      "NULL); "
+      std::string(common::kCreateCanary) +
       "COMMENT ON TABLE kembar.canary IS 'written by kembar-agent: how fresh is the copy?'");
 }
 
