@@ -34,7 +34,7 @@ class MailServer(socketserver.BaseRequestHandler):
             elif word == "RCPT":
                 address = line.split("<")[1].rstrip(">")
                 to += [address] * (address not in self.server.refused)
-                self.say("250 ok" if address in to else "550 no such user")
+                self.say("250 ok" if address in to else self.server.refusal)
             elif word == "DATA":
                 self.say("354 go on")
                 # The sender doubles a dot at the start of a line.
@@ -93,6 +93,7 @@ class Server(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", port), handler)
         self.port = self.server_address[1]
         self.received, self.envelopes, self.logins, self.refused, self.letters = [], [], [], [], []
+        self.refusal = "550 no such user"
         self.tls, self.status, self.offers, self.answer = None, 200, "CRAM-MD5 PLAIN", b""
 
     def handle_error(self, *_):
@@ -128,7 +129,8 @@ class NotifyCase(ClusterTest):
                 state = json.load(file)
             for entry in [*state["alarms"].values(), *state["receivers"].values(),
                           *state.get("refused_logins", {}).values()]:
-                entry.update({key: entry[key] - minutes * 60 for key in ("first", "last", "weekly") if key in entry})
+                times = ("first", "last", "weekly", "refused_since")
+                entry.update({key: entry[key] - minutes * 60 for key in times if key in entry})
             with open(self.state, "w", encoding="utf-8") as file:
                 json.dump(state, file)
         done = run(program("kembar-notify"), "--config", self.path("notify.toml"), "--state", self.state, *options,

@@ -97,7 +97,7 @@ Status ReadSender(const ConfigSection& section, const std::string& file, MailCon
                                      {"user", &mail->user, kAnyText, ""},
                                      {"password", &mail->password, kAnyText, ""},
                                      {"authorities", &mail->authorities, kAnyText, ""}}));
-  if (section.Json("verify") == Quoted("auto")) {
+  if (section.Json("verify").empty() || section.Json("verify") == Quoted("auto")) {
     mail->verify = !mail->IsLocalWithoutLogin() || !mail->authorities.empty();
   } else {
     RETURN_IF_ERROR(section.ReadKnown({{"verify", &mail->verify, kAnyText, ""}}));
@@ -120,14 +120,7 @@ void NoteFaultsOfSender(const ConfigSection& section, const MailConfig& mail,
   }
   if (!mail.verify && !mail.authorities.empty()) {
     config->faults.push_back(
-        section.Error("authorities", Msg("is not used"), Msg("add verify = true")));
-  }
-  if (section.Json("verify").empty()) {
-    config->warnings.push_back(
-        section.Error("verify",
-                      Msg("is missing, so the mail server's certificate is not checked, and a "
-                          "password may be sent in clear"),
-                      Msg("add verify = true")));
+        section.Error("authorities", Msg("is not used"), Msg("remove verify = false")));
   }
 }
 

@@ -22,7 +22,7 @@ struct MailConfig {
   std::string server = "localhost";
   std::string user;
   std::string password;
-  bool verify = false;      // check the server's certificate, and send no password in clear
+  bool verify = true;       // check the server's certificate, and send no password in clear
   std::string authorities;  // those that sign that certificate; empty: the system's
   Language language = Language::kEnglish;
   std::vector<std::string> logs =

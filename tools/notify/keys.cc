@@ -34,9 +34,8 @@ std::span<const NotifierKey> NotifierKeys() {
        "server offers it"},
       {kMail, "user", "none", kText, "the login"},
       {kMail, "password", "none", kText, "its password"},
-      {kMail, "verify", "`false`", R"(`true`, `"auto"` or `false`)",
-       "whether to check the mail server's TLS certificate, as in the next table. Kembar warns if "
-       "you leave this key out"},
+      {kMail, "verify", R"(`"auto"`)", R"(`true`, `"auto"` or `false`)",
+       "whether to check the mail server's TLS certificate, as in the next table"},
       {kMail, "authorities", "the system's CAs", kFile,
        "the CA that issued the mail server's certificate, or the certificate itself. Not used with "
        "`verify = false`"},

@@ -205,12 +205,15 @@ int Notify(const NotifyOptions& options) {
       const auto notice = UndeliveredNotice(name, reason);
       Complain(Msg::Plain(notice.text.In(ReaderLanguage())));
     }
+    for (const auto& [name, reason] : memory.deferred)
+      Complain(Msg("{} is tried again: {}", {name, Msg::Finished(reason)}), false);
   }
   if (writes) written.push_back(LeaveNote(options, troubles, memory));
   std::erase_if(written, [](const Status& status) { return status.ok(); });
   for (const Status& failure : written) Complain(failure.ToMsg());
   if (!config.ok()) return kWrongSetUp;
-  if (!memory.undelivered.empty() || !written.empty()) return kNotAllDelivered;
+  if (!memory.undelivered.empty() || !memory.deferred.empty() || !written.empty())
+    return kNotAllDelivered;
   if (options.test) {
     const size_t count = memory.receivers.size();
     const Msg done = Msg("A message was sent to {} {receiver|receivers}.", {count});

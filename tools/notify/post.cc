@@ -33,11 +33,11 @@ void SetPatience(CurlTransfer* transfer) {
 // answers are read here.
 struct MailTalk {
   std::string_view unsent;
-  std::vector<std::string> refusals = {};  // one for each recipient so far; empty: it was taken
+  std::vector<Refusal> refusals = {};  // one for each recipient so far; no reason: it was taken
   bool asks_recipient = false;
-  std::string last_refusal = {};
-  bool logs_in = false;           // it has begun a login
-  bool refused_for_good = false;  // the last refusal does not say "try again later"
+  Refusal last_refusal = {};
+  bool continues = false;  // that refusal has a further line
+  bool logs_in = false;    // it has begun a login
 
   static size_t Read(char* buffer, size_t size, size_t count, void* self) {
     MailTalk& talk = *static_cast<MailTalk*>(self);
@@ -54,10 +54,16 @@ struct MailTalk {
       if (talk.asks_recipient) talk.refusals.emplace_back();
       talk.logs_in = talk.logs_in || line.starts_with("AUTH ");
     } else if (type == CURLINFO_HEADER_IN && (line.starts_with('4') || line.starts_with('5'))) {
-      const size_t end = std::min(line.find_first_of("\r\n"), kReasonBytesMax);
-      talk.last_refusal =
-          Msg("the mail server says: {}", {PlainLine(line.substr(0, end))}).English();
-      talk.refused_for_good = line.starts_with('5');
+      constexpr size_t kCodeBytes = 3, kRefusalBytesMax = 1'000;
+      const std::string text =
+          PlainLine(line.substr(0, std::min(line.find_first_of("\r\n"), kRefusalBytesMax)));
+      if (!talk.continues) {
+        talk.last_refusal = {Msg("the mail server says: {}", {text}).English(),
+                             line.starts_with('4')};
+      } else if (text.size() > kCodeBytes && talk.last_refusal.reason.size() < kRefusalBytesMax) {
+        talk.last_refusal.reason += " " + text.substr(kCodeBytes + 1);
+      }
+      talk.continues = text.size() > kCodeBytes && text[kCodeBytes] == '-';
       if (talk.asks_recipient) talk.refusals.back() = talk.last_refusal;
     }
     return 0;
@@ -94,13 +100,20 @@ std::string MailFailure(CURLcode code, const CurlTransfer& transfer, const MailT
         .English();
   }
   if (code == CURLE_USE_SSL_FAILED) {
-    return Msg("the mail server offers no encryption, which verify = true asks for").English();
+    return Msg("the mail server offers no encryption; write verify = false to send the mail and "
+               "the password in clear")
+        .English();
   }
   if (code == CURLE_LOGIN_DENIED && !talk.logs_in) {
     return Msg("the mail server offers none of the logins PLAIN, LOGIN and CRAM-MD5").English();
   }
-  return talk.last_refusal.empty() ? transfer.Failure()
-                                   : transfer.Failure() + "; " + talk.last_refusal;
+  const std::string& refusal = talk.last_refusal.reason;
+  return refusal.empty() ? transfer.Failure() : transfer.Failure() + "; " + refusal;
+}
+
+bool IsFailedConnection(CURLcode code) {
+  return code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT ||
+         code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR || code == CURLE_GOT_NOTHING;
 }
 
 struct MailWay {
@@ -144,12 +157,14 @@ std::optional<MailResult> PostMailBy(const MailWay& way, bool may_decline, const
   const CURLcode code = transfer.Run();
   const bool denied = code == CURLE_LOGIN_DENIED;
   if (may_decline && !talk.logs_in && (denied || code == CURLE_USE_SSL_FAILED)) return std::nullopt;
-  MailResult posted{.failed = {}, .login_refused = denied && talk.logs_in && talk.refused_for_good};
+  const bool for_now = talk.last_refusal.for_now, refused = !talk.last_refusal.reason.empty();
+  MailResult posted{.failed = {}, .login_refused = denied && talk.logs_in && refused && !for_now};
   for (size_t i = 0; i < to.size(); ++i) {
-    if (i < talk.refusals.size() && !talk.refusals[i].empty()) {
+    if (i < talk.refusals.size() && !talk.refusals[i].reason.empty()) {
       posted.failed[to[i]] = talk.refusals[i];
     } else if (code != CURLE_OK) {
-      posted.failed[to[i]] = MailFailure(code, transfer, talk, mail);
+      posted.failed[to[i]] = {MailFailure(code, transfer, talk, mail), for_now,
+                              !refused && IsFailedConnection(code)};
     }
   }
   return posted;
@@ -224,9 +239,9 @@ std::string WebhookReason(const std::string& body, const std::string& url) {
   return PlainLine(line.substr(0, kReasonBytesMax));
 }
 
-Status PostWebhook(const WebhookConfig& hook, const std::string& text) {
+std::optional<Refusal> PostWebhook(const WebhookConfig& hook, const std::string& text) {
   nlohmann::json json = ParseJson(hook.fields);
-  if (!json.is_object()) return {Code::kInvalid, Msg("its fields cannot be written as JSON")};
+  if (!json.is_object()) return Refusal{Msg("its fields cannot be written as JSON").English()};
   json["text"] = text;
   const std::string body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   std::string reply;
@@ -238,15 +253,15 @@ Status PostWebhook(const WebhookConfig& hook, const std::string& text) {
   transfer.Set(CURLOPT_POSTFIELDS, body.c_str());
   constexpr size_t kAnswerBytesMax = size_t{64} << 10;
   transfer.KeepAnswer(&reply, kAnswerBytesMax);
-  if (transfer.Run() != CURLE_OK && !transfer.answer_too_long()) {
-    return {Code::kUnavailable, Msg::Plain(transfer.Failure())};
-  }
+  if (const CURLcode code = transfer.Run(); code != CURLE_OK && !transfer.answer_too_long())
+    return Refusal{.reason = transfer.Failure(), .unreached = IsFailedConnection(code)};
   const long answer = transfer.StatusCode();
-  if (answer / 100 == 2) return {};
+  if (answer / 100 == 2) return std::nullopt;
   const std::string reason = WebhookReason(reply, hook.url);
   Msg more = reason.empty() ? Msg() : Msg::Plain(": " + reason);
   if (answer / 100 == 3) more = Msg(", which leads to another address");
-  return {Code::kUnavailable, Msg("it answers with HTTP status {}{}", {answer, more})};
+  const bool for_now = answer == 408 || answer == 429 || answer / 100 == 5;
+  return Refusal{Msg("it answers with HTTP status {}{}", {answer, more}).English(), for_now};
 }
 
 }  // namespace kembar::notify

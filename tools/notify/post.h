@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,17 +15,24 @@
 
 namespace kembar::notify {
 
+// Why a message was not delivered.
+struct Refusal {
+  std::string reason;
+  bool for_now = false;    // the server is busy, and has asked to try again later
+  bool unreached = false;  // the connection has failed: for now, or because the address is wrong
+};
+
 struct MailResult {
-  std::map<std::string, std::string>
-      failed;                  // the addresses that were not reached, with the reason
+  std::map<std::string, Refusal> failed;  // by address
   bool login_refused = false;  // the server has got the login, and has said no
 };
 // Sends the password at most once.
 MailResult PostMail(const MailConfig& mail, const std::vector<std::string>& to,
                     const std::string& message);
 
-// Posts {"text": text} and the webhook's fields. A redirect is not followed, and is an error.
-Status PostWebhook(const WebhookConfig& hook, const std::string& text);
+// Posts {"text": text} and the webhook's fields. A redirect is not followed, but refused. Nothing:
+// it was delivered.
+std::optional<Refusal> PostWebhook(const WebhookConfig& hook, const std::string& text);
 // The reason in the body of a webhook's refusal, without the secret parts of `url`. Empty: it has
 // none. Pure.
 std::string WebhookReason(const std::string& body, const std::string& url);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <iterator>
 #include <memory>
+#include <ranges>
 #include <thread>
 
 #include "node/service/clock.h"
@@ -36,7 +37,7 @@ struct Delivery {
 };
 
 struct DeliveryResult {
-  std::vector<std::string> reasons;  // for each receiver, why it was not reached; empty: it was
+  std::vector<Refusal> refusals;  // one for each receiver; without a reason, it was reached
   bool login_refused = false;
 };
 
@@ -92,16 +93,16 @@ DeliveryResult RunErrand(const NotifierConfig& config, const NotifyState& state,
                                         scope.seen.logs, scope.seen.notes);
   if (delivery.mail != nullptr) {
     if (const auto* const refused = state.LoginWaits(LoginName(*delivery.mail), now)) {
-      return {std::vector(delivery.addresses.size(), refused->reason)};
+      return {std::vector(delivery.addresses.size(), Refusal{refused->reason})};
     }
     MessageLines explained = message_lines;
     std::ranges::move(Meanings(scope.state, delivery.news, language),
                       std::back_inserter(explained));
     MailResult posted = PostMail(*delivery.mail, delivery.addresses,
                                  MailMessage(*delivery.mail, explained, now, RandomUuid()));
-    DeliveryResult end{.reasons = {}, .login_refused = posted.login_refused};
+    DeliveryResult end{.refusals = {}, .login_refused = posted.login_refused};
     for (const std::string& address : delivery.addresses) {
-      end.reasons.push_back(posted.failed[address]);
+      end.refusals.push_back(posted.failed[address]);
     }
     return end;
   }
@@ -110,30 +111,33 @@ DeliveryResult RunErrand(const NotifierConfig& config, const NotifyState& state,
     addresses.insert(addresses.end(), mail.to.begin(), mail.to.end());
   }
   for (const std::string& text : ChatMessages(message_lines, language, addresses)) {
-    const Status posted = PostWebhook(*delivery.hook, text);
-    if (!posted.ok()) return {.reasons = {posted.message()}};
+    if (const auto refusal = PostWebhook(*delivery.hook, text)) return {.refusals = {*refusal}};
   }
-  return {.reasons = {std::string()}};
+  return {.refusals = {Refusal()}};
 }
 
 // Addresses that failed for the same reason make one alarm.
 void NoteErrand(const Delivery& delivery, const DeliveryResult& end, int64_t now,
                 NotifyState* state) {
-  const std::vector<std::string>& reasons = end.reasons;
   if (end.login_refused) {
-    state->RefuseLogin(LoginName(*delivery.mail), reasons.front(), now);
-  } else if (delivery.mail != nullptr && std::ranges::count(reasons, "") != 0) {
+    state->RefuseLogin(LoginName(*delivery.mail), end.refusals.front().reason, now);
+  } else if (delivery.mail != nullptr &&
+             std::ranges::contains(end.refusals, "", &Refusal::reason)) {
     state->refused_logins.erase(LoginName(*delivery.mail));
   }
   std::map<std::string, std::string> names;  // by reason
-  for (size_t i = 0; i < reasons.size(); ++i) {
-    const std::string& receiver = delivery.receivers[i];
-    if (reasons[i].empty()) {
+  for (const auto& [receiver, refusal] : std::views::zip(delivery.receivers, end.refusals)) {
+    // An address that has taken a report is not wrong.
+    const bool may_pass =
+        refusal.for_now || (refusal.unreached && state->receivers[receiver].weekly != 0);
+    if (refusal.reason.empty()) {
       state->NoteDelivered(receiver, delivery.news, now);
-      continue;
+    } else if (may_pass && !delivery.is_test && state->MayRetry(receiver, now)) {
+      state->deferred[receiver] = refusal.reason;
+    } else {
+      std::string& name = names[refusal.reason];
+      name += name.empty() ? receiver : ", " + receiver.substr(kMailPrefix.size());
     }
-    std::string& name = names[reasons[i]];
-    name += name.empty() ? receiver : ", " + receiver.substr(kMailPrefix.size());
   }
   for (const auto& [reason, name] : names) {
     state->undelivered[name] = reason;
@@ -151,14 +155,15 @@ void RunErrandsOfLogin(const std::vector<Delivery>& deliveries, const std::vecto
   std::string refused;
   if (const Delivery& first = deliveries[numbers.front()]; !first.mail->user.empty()) {
     const DeliveryResult& end = (*ends)[numbers[next++]] = run(first);
-    if (end.login_refused) refused = end.reasons.front();
+    if (end.login_refused) refused = end.refusals.front().reason;
   }
   const auto work = [&] {
     for (size_t i = next++; i < numbers.size(); i = next++) {
       const Delivery& delivery = deliveries[numbers[i]];
-      const std::string why_not =
-          MonoMs() < last_begin_ms ? refused : Msg("the mail server is too slow").English();
-      (*ends)[numbers[i]] = why_not.empty()
+      const Refusal why_not = MonoMs() < last_begin_ms
+                                  ? Refusal{refused}
+                                  : Refusal{Msg("the mail server is too slow").English(), true};
+      (*ends)[numbers[i]] = why_not.reason.empty()
                                 ? run(delivery)
                                 : DeliveryResult{std::vector(delivery.addresses.size(), why_not)};
     }
@@ -205,6 +210,7 @@ void TakeUndelivered(NotifyState* state, Observation* seen) {
     }
   }
   state->undelivered.clear();
+  state->deferred.clear();
   state->undelivered_logs.clear();
 }
 
@@ -227,6 +233,13 @@ void TellReceivers(const NotifierConfig& config, const Observation& seen, bool i
   const std::vector<DeliveryResult> ends = RunErrands(config, *state, deliveries, now);
   for (size_t i = 0; i < deliveries.size(); ++i) NoteErrand(deliveries[i], ends[i], now, state);
   state->Tidy(names, now);
+  // A refusal is forgotten with the news that it has kept back.
+  for (auto& [name, receiver] : state->receivers) {
+    const auto is_his = [&name](const Delivery& one) {
+      return std::ranges::contains(one.receivers, name);
+    };
+    if (std::ranges::none_of(deliveries, is_his)) receiver.refused_since = 0;
+  }
   std::erase_if(state->refused_logins, [&config](const auto& one) {
     return std::ranges::count(config.mails, one.first, LoginName) == 0;
   });

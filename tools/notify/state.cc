@@ -277,6 +277,12 @@ AlarmNotice UndeliveredNotice(const std::string& receiver, const std::string& re
           .advice = {"see /etc/kembar/notify.toml", "periksa /etc/kembar/notify.toml"}};
 }
 
+bool NotifyState::MayRetry(const std::string& receiver, int64_t now) {
+  int64_t& since = receivers[receiver].refused_since;
+  since = since == 0 ? now : std::min(since, now);  // the clock may have been set back
+  return now - since < kRetryS;
+}
+
 const NotifyState::RefusedLogin* NotifyState::LoginWaits(const std::string& login,
                                                          int64_t now) const {
   const auto found = refused_logins.find(login);
@@ -349,6 +355,7 @@ News NotifyState::NewsFor(const std::string& receiver, const Observation& seen, 
 
 void NotifyState::NoteDelivered(const std::string& receiver, const News& news, int64_t now) {
   Receiver& its = receivers[receiver];
+  its.refused_since = 0;
   its.known.insert(news.begun.begin(), news.begun.end());
   for (const auto& [key, subjects] : news.subjects) {
     its.subjects[key].insert(subjects.begin(), subjects.end());
@@ -399,6 +406,7 @@ std::string EncodeNotifyState(const NotifyState& state) {
     receivers[name] = {
         {"known", receiver.known}, {"weekly", receiver.weekly}, {"subjects", receiver.subjects}};
     if (!receiver.unsafe.empty()) receivers[name]["unsafe"] = receiver.unsafe;
+    if (receiver.refused_since != 0) receivers[name]["refused_since"] = receiver.refused_since;
   }
   for (const auto& [name, reason] : state.undelivered) {
     const AlarmNotice alarm = UndeliveredNotice(name, reason);
@@ -429,7 +437,8 @@ NotifyState DecodeNotifyState(std::string_view text) {
           entry.value().at("known").get<std::set<std::string>>(),
           entry.value().at("weekly").get<int64_t>(),
           entry.value().value("subjects", NotifyState::Receiver().subjects),
-          entry.value().value("unsafe", NotifyState::Receiver().unsafe)};
+          entry.value().value("unsafe", NotifyState::Receiver().unsafe),
+          entry.value().value("refused_since", int64_t{0})};
     }
     for (const auto& entry : all["undelivered"].items()) {
       const std::string stored = entry.value().at(1);

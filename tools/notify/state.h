@@ -28,6 +28,8 @@ inline constexpr int64_t kRestartS = 20;
 inline constexpr int64_t kRestartsAgainS = 110;
 // After its cause has ended, a symptom has this time to end too.
 inline constexpr int64_t kSymptomEndsS = 150;
+// Greylisting and rate limits are routine, so a refusal for now is no alarm for this long.
+inline constexpr int64_t kRetryS = int64_t{15} * 60;
 inline constexpr int64_t kWeekS = int64_t{7} * 24 * 3600;
 
 // A mail server locks an account whose password it has refused often. So a refused login waits,
@@ -143,12 +145,14 @@ struct NotifyState {
     std::map<std::string, std::set<std::string>> subjects = {};  // those it knows, by alarm
     std::set<std::string> unsafe =
         {};  // the logs of which it has last heard that they are not safe
+    int64_t refused_since = 0;  // since when its news is refused for now; 0: it is not
   };
   std::map<std::string, AlarmNotice> alarms;
   std::map<std::string, Receiver> receivers;
   // The receivers that the last run could not reach, each with the reason.
   std::map<std::string, std::string> undelivered;
-  // For those of them who have `logs`: the only logs that this concerns.
+  std::map<std::string, std::string> deferred;  // the same, where that is no alarm yet; not stored
+  // For those in `undelivered` who have `logs`: the only logs that this concerns.
   std::map<std::string, std::vector<std::string>> undelivered_logs;
   struct RefusedLogin {
     int64_t last = 0;  // when it was refused
@@ -159,6 +163,8 @@ struct NotifyState {
   std::map<std::string, RefusedLogin> refused_logins;
   std::map<std::string, HubNodeSeen> hub_nodes;  // as in Observation
 
+  // Notes a refusal for now. False: it has lasted for so long that it is an alarm.
+  bool MayRetry(const std::string& receiver, int64_t now);
   // Null: this login may be tried now.
   const RefusedLogin* LoginWaits(const std::string& login, int64_t now) const;
   void RefuseLogin(const std::string& login, const std::string& reason, int64_t now);

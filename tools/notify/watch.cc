@@ -181,7 +181,6 @@ void AddAlarmsOf(const common::LogView& view, const std::string& site,
   }
   for (const common::AlarmRow& row : view.notes) {
     if (row.alarm && !row.alarm->peers.empty()) continue;               // see AddPeersWithoutLog
-    if (row.id == InfoOf(Condition::kRecoveryPointWaits).id) continue;  // it may name a sealed bid
     LogNote& note =
         seen->notes.emplace_back(LogNote{view.log, row.id, InBoth(common::NoteOf(row))});
     if (row.alarm) note.subjects = {row.alarm->subjects.begin(), row.alarm->subjects.end()};
@@ -275,6 +274,9 @@ Observation PollLogs(const NotifierConfig& config, const NotifyState& state,
     if (log.ok()) {
       common::LogView view = common::MakeLogView(answers.About(*log), *log, limits);
       view.names_log = held.size() > 1;
+      for (auto* rows : {&view.alarms, &view.notes}) {
+        for (common::AlarmRow& row : *rows) row.alarm = row.alarm.transform(WithoutFileNames);
+      }
       const auto node = NodeToRead(&cluster, view.log, config.site);
       AddAlarmsOf(view, config.site, node, &seen);
       AddRehearsal(view, node, &seen);

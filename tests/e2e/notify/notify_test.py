@@ -86,6 +86,25 @@ class NotifyTest(NotifyCase):
         self.notify(minutes=1)
         self.assertIn("the state is not known", mail.received[0])
 
+    def test_a_refusal_for_now_is_an_alarm_only_after_15_minutes(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        mail, chat = self.serve(MailServer), self.serve(Webhook)
+        mail.refused, mail.refusal, chat.status = ["b@example.org"], "450-Greylisted,\r\n450 try again later", 429
+        self.configure(cluster, mail_to(mail.port) + webhook_to(chat))
+        self.assertIn("450-Greylisted, try again later", self.notify("--test", code=1).err)
+        self.notify(code=1)
+        chat.status = 200
+        for minutes in (7, 7):
+            self.notify(code=1, minutes=minutes)
+        self.assertEqual(self.shown(cluster), "")
+        self.assertNotIn("could not be delivered", "".join(chat.received))
+        self.notify(code=1, minutes=2)
+        self.notify(code=1, minutes=1)
+        self.assertIn("e-mail to b@example.org could not be delivered", chat.received[-1])
+        mail.refused = []
+        self.notify(minutes=1)
+        self.assertEqual(len(mail.received), 1)
+
     def test_a_refused_recipient_and_a_redirect_are_no_delivery(self):
         cluster = self.start_cluster("tebo", "jambi")
         mail, chat = self.serve(MailServer), self.serve(Webhook)
@@ -122,9 +141,11 @@ class NotifyTest(NotifyCase):
 
         trusting = 'verify = true\nauthorities = "mail.pem"'
         for name, more, code, said, logins in (
-                (None, "", 0, "warning: .*add verify = true", [("rahasia", False)]),
+                (None, "", 1, "offers no encryption", []),
+                (None, "verify = false", 0, "^$", [("rahasia", False)]),
                 (None, "verify = true", 1, "offers no encryption", []),
-                ("localhost", "", 0, "warning", [("rahasia", True)]),
+                ("localhost", "", 1, "certificate", []),
+                ("localhost", "verify = false", 0, "^$", [("rahasia", True)]),
                 ("localhost", "verify = true", 1, "certificate", []),
                 ("other.example.org", trusting, 1, "certificate", []),
                 ("localhost", trusting, 0, "^$", [("rahasia", True)])):
