@@ -14,9 +14,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kembar;  // NOLINT(google-build-using-namespace)
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   for (const char* before : {"", "FATAL:  "}) {
-    const postgres::ServerErrors found = postgres::FindServerErrors(before + bytes, "2027-01-04");
-    CHECK(found.stopped_by == PlainLine(found.stopped_by));
-    CHECK(found.repeated.line == PlainLine(found.repeated.line));
+    const std::string found = postgres::FindStoppingError(before + bytes, "2027-01-04");
+    CHECK(found == PlainLine(found));
   }
   const auto [name, value] = postgres::ParseSettingLine(bytes);
   CHECK(name.size() + value.size() <= size);

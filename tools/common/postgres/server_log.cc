@@ -106,10 +106,7 @@ class ServerLogReading {
     if (std::exchange(start_has_failed_, false)) Forget(Phase::kNotServing);
     if (one.Is(&ServerLogWords::log)) return TakeNotice(one);
     if (one.Is(&ServerLogWords::panic) || one.Is(&ServerLogWords::fatal)) return TakeFatal(one);
-    if (one.Is(&ServerLogWords::error)) {
-      open_ = nullptr;
-      return tally_.Add(one.text, one.line);
-    }
+    if (one.Is(&ServerLogWords::error)) open_ = nullptr;
     if (open_ == nullptr) return;
     if (one.label == "HINT") {
       open_->explanation.append("; ").append(one.text);
@@ -122,9 +119,7 @@ class ServerLogReading {
     }
   }
 
-  ServerErrors Finish() const {
-    return {ShownLogLine(stopped_by_.Whole()), tally_.last_repeated()};
-  }
+  std::string Finish() const { return ShownLogLine(stopped_by_.Whole()); }
 
  private:
   // While the server is serving, FATAL ends only a session. That is assumed until the log shows
@@ -142,7 +137,6 @@ class ServerLogReading {
     phase_ = phase;
     stopped_by_ = last_fatal_ = last_notice_ = {};
     open_ = nullptr;
-    tally_ = {};
   }
 
   // A start that fails early does not announce itself. So its error is known only by what follows.
@@ -190,9 +184,6 @@ class ServerLogReading {
       phase_ = Phase::kNotServing;
       return;
     }
-    if (LogLineHas(one.text, {"archive command failed"}) ||
-        (one.text.starts_with("could not ") && !LogLineHas(one.text, {"client", "connection"})))
-      tally_.Add(one.text, one.line);
     last_notice_ = {std::string(one.text), /*is_of_server=*/true};
     open_ = &last_notice_;
   }
@@ -206,7 +197,6 @@ class ServerLogReading {
       return;
     // A client that has given up shows only that something else was wrong.
     if (LogLineHas(one.text, {"connection to client lost"})) return;
-    tally_.Add(one.text, one.line);
     const bool panics = one.Is(&ServerLogWords::panic);
     if (!panics && one.IsOfSession()) return;
     Entry entry{std::string(one.line), phase_ == Phase::kNotServing};
@@ -223,24 +213,11 @@ class ServerLogReading {
   // entry, which may have the reason for a FATAL that only summarises.
   Entry stopped_by_, last_fatal_, last_notice_;
   Entry* open_ = nullptr;  // the one that a following DETAIL or HINT explains
-  ErrorTally tally_;
 };
 
 }  // namespace
 
-void ErrorTally::Add(std::string_view message, std::string_view line) {
-  std::string key;
-  // Positions in the WAL and the names of its files are hexadecimal.
-  for (size_t at = 0; at < message.size();) {
-    const size_t end = std::min(message.find_first_not_of("0123456789ABCDEF", at), message.size());
-    const std::string_view run = message.substr(at, std::max<size_t>(end - at, 1));
-    if (run.find_first_of("0123456789") == run.npos) key += run;
-    at += run.size();
-  }
-  if (const size_t count = ++counts_[key]; count > 1) last_repeated_ = {ShownLogLine(line), count};
-}
-
-ServerErrors FindServerErrors(std::string_view log, std::string_view first_day) {
+std::string FindStoppingError(std::string_view log, std::string_view first_day) {
   ServerLogReading reading;
   while (!log.empty()) {
     const std::string_view line = log.substr(0, log.find('\n'));

@@ -28,7 +28,6 @@
 #include "tools/office/site/daemons.h"
 #include "tools/office/site/initial_sync.h"
 #include "tools/office/site/leftover_access.h"
-#include "tools/office/site/log_evidence.h"
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/postgres_probe.h"
 #include "tools/office/site/system_checks.h"
@@ -128,7 +127,6 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     AddPostgres();
     office::AddSystemChecks(dir_, &run_);
     AddAddresses();
-    AddLogs();
     std::vector<CheckResult> checks = WaitForChecks();
     // A server may do nothing but write the archive.
     if (run_.ResultsOf(of_services_).empty() && run_.HasEnded(node_.own))
@@ -235,19 +233,6 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
                      });
   }
 
-  // They are read at once, because the fault that makes them matter may be found last.
-  void AddLogs() {
-    const CheckSpec spec{.what = "log", .awaited = {Awaited::kPath, dir_}, .only_warns = true};
-    server_log_ = Add(spec, [this] {
-      in_server_log_ = office::EvidenceOfServerLog(dir_);
-      return Results();
-    });
-    journals_ = Add(spec, [this] {
-      in_journals_ = office::EvidenceOfJournals(dir_);
-      return Results();
-    });
-  }
-
   // A long transaction or a busy PostgreSQL is no fault while everything works.
   bool HasFault(const Results& checks) const {
     return !run_.HasEnded(sites_) || !view_.ok() || !view_->verdict.safe ||
@@ -335,8 +320,12 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     }
     for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
     if (HasFault(checks)) {
-      if (run_.HasEnded(server_log_)) std::ranges::copy(in_server_log_, std::back_inserter(checks));
-      if (run_.HasEnded(journals_)) std::ranges::copy(in_journals_, std::back_inserter(checks));
+      const Msg journal =
+          Msg("the journal may tell more: {}", {"sudo journalctl -u 'kembar*' --since -1h"});
+      checks.push_back({.what = "log",
+                        .result = {},
+                        .warning = {Code::kPrecondition, journal},
+                        .blocks = false});
     }
     auto doubts = run_.HasEnded(doubt_) ? doubts_ : std::vector<office::DoubtEvidence>();
     for (const office::DoubtEvidence& evidence : doubts) office::AddLikelyPlaces(evidence, &steps);
@@ -365,10 +354,6 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   std::vector<office::DoubtEvidence> doubts_;
   CheckId diagnosis_ = 0;
   std::vector<LocalFault> in_postgres_;
-  CheckId server_log_ = 0;
-  Results in_server_log_;
-  CheckId journals_ = 0;
-  Results in_journals_;
   CheckId addresses_ = 0;
   office::AddressFindings of_addresses_;
 };

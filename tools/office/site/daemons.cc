@@ -20,6 +20,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/json.h"
+#include "tools/common/client/deadline.h"
 #include "tools/common/json/json.h"
 #include "tools/office/site/initial_sync.h"
 #include "tools/office/site/installed_cluster.h"
@@ -55,8 +56,13 @@ Result<std::string> UnitProperty(const std::string& unit, const std::string& nam
 
 Result<UnitFacts> ReadUnitFacts(const std::string& unit) {
   UnitFacts facts;
-  ASSIGN_OR_RETURN(facts.status_text, UnitProperty(unit, "StatusText"));
-  ASSIGN_OR_RETURN(facts.sub_state, UnitProperty(unit, "SubState"));
+  // Each attempt to start clears the reason of the last one, and soon fails with its own.
+  const client::Deadline end = client::Deadline::After(client::Millis(2'000));
+  client::Backoff pause;
+  do {
+    ASSIGN_OR_RETURN(facts.sub_state, UnitProperty(unit, "SubState"));
+    ASSIGN_OR_RETURN(facts.status_text, UnitProperty(unit, "StatusText"));
+  } while (facts.status_text.empty() && facts.sub_state.contains("start") && pause.Wait(end));
   ASSIGN_OR_RETURN(facts.file_state, UnitProperty(unit, "UnitFileState"));
   ASSIGN_OR_RETURN(facts.result, UnitProperty(unit, "Result"));
   return facts;
@@ -217,7 +223,7 @@ Status WhyNotRunning(const std::string& program, const Result<UnitFacts>& unit, 
         .Because(Cause::kServiceDown);
   }
   const common::Json failure = ParseJson<common::Json>(unit->status_text);
-  if (failure.is_object() && unit->sub_state == "auto-restart") {
+  if (failure.is_object() && unit->sub_state != "dead") {
     const Status why = CheckOfDaemon(program, failure).result.Prepend(what);
     if (!why.ok()) return why.cause() == Cause::kNone ? why.Because(Cause::kServiceDown) : why;
   }

@@ -18,10 +18,9 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/json.h"
-#include "replicator/base/postgres_command.h"
 #include "replicator/base/time.h"
 #include "replicator/text/texts.h"
-#include "tools/common/postgres/access_facts.h"
+#include "tools/common/postgres/server_log.h"
 #include "tools/office/site/this_server.h"
 
 namespace kembar::office {
@@ -92,23 +91,9 @@ Result<std::string> TailOfLogFile(const std::filesystem::path& file) {
   return tail;
 }
 
-Result<std::string> JournalOfUnit(const std::string& unit, std::vector<std::string> options) {
-  options.insert(options.begin(), {"journalctl", "--boot", "--quiet", "--lines=2000", "-u", unit});
-  ASSIGN_OR_RETURN(ProgramEnd ended, RunProgram({.argv = std::move(options)}));
-  if (!ended.failure.empty()) {
-    const std::string why = PlainLine(std::string(absl::StripAsciiWhitespace(ended.errors)));
-    return Status(Code::kIo, Msg("{}: {}", {"journalctl", why.empty() ? ended.failure : why}));
-  }
-  // Other users see only their own entries.
-  if (ended.output.empty() && ::geteuid() != 0)
-    return Status(Code::kDenied, Msg("only root can do this"));
-  return std::move(ended.output);
-}
-
 struct ReadServerLog {
   std::string where;  // a file, a folder or a command
-  Result<postgres::ServerErrors> errors;
-  bool is_cut = false;  // only its end was read
+  std::string stopped_by = {};  // empty: it does not say, or cannot be read
 };
 
 // The last one has the entries of a server that has started. There is at least one.
@@ -119,9 +104,8 @@ std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster) {
   // The day before, because the log may have any time zone.
   const std::string first_day =
       started_s == 0 ? "" : JsonTime(started_s * 1'000'000 - kDayUs).substr(0, 10);
-  const auto parsed = [&](const Result<std::string>& text) -> Result<postgres::ServerErrors> {
-    RETURN_IF_ERROR(text.status());
-    return postgres::FindServerErrors(*text, first_day);
+  const auto parsed = [&](const Result<std::string>& text) {
+    return text.ok() ? postgres::FindStoppingError(*text, first_day) : "";
   };
   const std::string postmaster = cluster.Postmaster();
   std::string standard_error;
@@ -135,40 +119,26 @@ std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster) {
   // The user postgres may have made any of these files a link to one that only root may read.
   const auto read_files = [&] {
     places = FindServerLogs(cluster, standard_error);
-    for (const auto& file : places.files) {
-      const Result<std::string> tail = TailOfLogFile(file);
-      logs.push_back({file, parsed(tail), tail.ok() && tail->starts_with('\n')});
-    }
+    for (const auto& file : places.files) logs.push_back({file, parsed(TailOfLogFile(file))});
     return Status();
   };
   const std::optional<SystemUser> user = FindUser("postgres");
-  const Status became = user ? AsUser(*user, read_files)
-                             : Status(Code::kNotFound, Msg("this server has no user postgres"));
-  if (!became.ok()) {
-    return {{cluster.startup_log.empty() ? cluster.data_dir : cluster.startup_log, became}};
-  }
+  if (!user || !AsUser(*user, read_files).ok())
+    return {{cluster.startup_log.empty() ? cluster.data_dir : cluster.startup_log}};
   // A start may fail before any file is opened.
   if (!cluster.service.empty() && (places.in_journal || postmaster.empty())) {
     const Result<std::string> journal =
-        JournalOfUnit(cluster.service, {"--output=cat", "--since=@" + std::to_string(started_s)});
+        OutputOf({.argv = {"journalctl", "--boot", "--quiet", "--lines=2000", "--output=cat", "-u",
+                           cluster.service}});
     logs.insert(places.in_journal ? logs.end() : logs.begin(),
                 ReadServerLog{"journalctl -u " + ShellWord(cluster.service), parsed(journal)});
   }
   if (!places.unparsed.empty()) {
-    logs.push_back({places.unparsed,
-                    Status(Code::kUnimplemented, Msg("Kembar reads only logs in plain text"))});
+    logs.push_back({places.unparsed});
   } else if (places.in_journal && cluster.service.empty()) {
-    logs.push_back({"stderr, syslog", Status(Code::kNotFound, Msg("it is not in a file"))});
+    logs.push_back({"stderr, syslog"});
   }
   return logs;
-}
-
-CheckResult NoteOfLog(const std::string& program, const Msg& what) {
-  return {.what = "log",
-          .result = {},
-          .warning = {Code::kPrecondition, what},
-          .program = program,
-          .blocks = false};
 }
 
 }  // namespace
@@ -201,66 +171,13 @@ Msg WhatServerLogSays(const InstalledCluster& cluster) {
   const std::vector<ReadServerLog> logs = ReadServerLogs(cluster);
   const ReadServerLog* found = nullptr;
   for (const ReadServerLog& log : logs) {
-    if (!log.errors.ok() || log.errors->stopped_by.empty()) continue;
+    if (log.stopped_by.empty()) continue;
     // Debian copies a failed start into the journal. The file is the better place to name.
-    if (found == nullptr || found->errors->stopped_by == log.errors->stopped_by) found = &log;
+    if (found == nullptr || found->stopped_by == log.stopped_by) found = &log;
   }
   if (found == nullptr)
     return Msg("the reason may be in PostgreSQL's log ({})", {logs.back().where});
-  return Msg("the last error in PostgreSQL's log ({}) is: {}",
-             {found->where, found->errors->stopped_by});
-}
-
-std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir) {
-  // The agent's own checks report a file that cannot be read.
-  const Result<common::AgentFile> file = common::ReadAgentFile(dir + "/agent.toml");
-  if (!file.ok() || !file->config.postgres) return {};
-  const auto note = [](const Msg& what) { return std::vector{NoteOfLog("kembar-agent", what)}; };
-  const std::string place = postgres::PlaceOfDsn(file->config.postgres->dsn);
-  if (const std::string host = RemoteHostOf(place); !host.empty())
-    return note(Msg("PostgreSQL's log is on {}", {host}));
-  const std::optional<InstalledCluster> cluster = ClusterAtPlace(place);
-  if (!cluster) {
-    return note(
-        Msg("PostgreSQL's log was not found. It is usually in /var/log/postgresql, in the "
-            "folder log of its data directory, or in the journal of its service"));
-  }
-  // ExplainServerDown says what has stopped it. The errors of its clients would only mislead.
-  if (cluster->Postmaster().empty() && ::geteuid() == 0) return {};
-  const ReadServerLog log = ReadServerLogs(*cluster).back();
-  if (!log.errors.ok()) {
-    return note(Msg("look for errors in PostgreSQL's log ({}), which was not read: {}",
-                    {log.where, log.errors.status().what()}));
-  }
-  const postgres::RepeatedError& error = log.errors->repeated;
-  if (error.line.empty() && log.is_cut) {
-    return note(Msg("only the end of PostgreSQL's log ({}) was read. Look there for earlier errors",
-                    {log.where}));
-  }
-  if (error.line.empty()) return {};
-  return note(
-      Msg("the last repeated error in PostgreSQL's log ({}) occurred at least {} {time|times}: {}",
-          {log.where, CountMsg(error.count), error.line}));
-}
-
-postgres::RepeatedError RepeatedErrorOfService(std::string_view journal) {
-  postgres::ErrorTally tally;
-  std::istringstream lines{std::string(journal)};
-  // A line is "TIME HOST PROGRAM[PID]: MESSAGE". Further lines of a message are indented.
-  for (std::string line; std::getline(lines, line);) {
-    const size_t end = line.find("]: ");
-    if (end == line.npos || line.starts_with(' ')) continue;
-    const std::string message = line.substr(end + 3);
-    if (line.substr(0, end).ends_with(" systemd[1")) {
-      if (message.starts_with("Started ") || message.starts_with("Finished ")) tally = {};
-      continue;
-    }
-    for (const char* level : {"level=warning ", "level=error ", "level=critical ", "error: "}) {
-      if (message.starts_with(level))
-        tally.Add(message, line.substr(0, line.find(' ') + 1) + message);
-    }
-  }
-  return tally.last_repeated();
+  return Msg("the last error in PostgreSQL's log ({}) is: {}", {found->where, found->stopped_by});
 }
 
 Result<std::vector<ServiceJournalEntry>> ReadServiceJournal(const std::string& unit) {
@@ -277,27 +194,6 @@ Result<std::vector<ServiceJournalEntry>> ReadServiceJournal(const std::string& u
       entries.push_back({time_us, field("PRIORITY"), field("MESSAGE"), field("_PID") == "1"});
   }
   return entries;
-}
-
-std::vector<CheckResult> EvidenceOfJournals(const std::string& dir) {
-  if (dir != common::kConfigDir || !HasSystemd()) return {};
-  std::vector<CheckResult> notes;
-  for (const char* unit : kServiceUnits) {
-    const Result<std::string> journal = JournalOfUnit(unit, {"--output=short-iso"});
-    if (!journal.ok()) {
-      notes.push_back(
-          NoteOfLog(unit, Msg("look for errors in the journal ({}), which was not read: {}",
-                              {"sudo journalctl -u 'kembar*'", journal.status().what()})));
-      break;
-    }
-    const postgres::RepeatedError error = RepeatedErrorOfService(*journal);
-    if (error.line.empty()) continue;
-    notes.push_back(NoteOfLog(
-        unit,
-        Msg("the last repeated error in the journal of {} occurred at least {} {time|times}: {}",
-            {unit, CountMsg(error.count), error.line})));
-  }
-  return notes;
 }
 
 }  // namespace kembar::office

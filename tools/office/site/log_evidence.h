@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_evidence.h — quotes PostgreSQL's log and the journal of Kembar's services for `doctor`. It
+// log_evidence.h — quotes why PostgreSQL has stopped, and reads the journal of a service. It
 // never says that a log has no error. PostgreSQL's lines may hold bids, so they are only for the
 // person who has typed the command: never for mail, the page or the support file.
 //
@@ -11,19 +11,13 @@
 #include <string_view>
 #include <vector>
 
-#include "node/service/check_result.h"
-#include "tools/common/postgres/server_log.h"
+#include "replicator/base/status.h"
 #include "tools/office/site/installed_cluster.h"
 
 namespace kembar::office {
 
 // The error that has stopped this cluster, or else where to look for it.
 Msg WhatServerLogSays(const InstalledCluster& cluster);
-
-// The last repeated error of each log, or where to look if it cannot be read. These checks always
-// pass, and have it as their warning. `dir` has Kembar's configuration.
-std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir);
-std::vector<CheckResult> EvidenceOfJournals(const std::string& dir);
 
 struct ServiceJournalEntry {
   int64_t time_us = 0;
@@ -44,8 +38,5 @@ struct ServerLogPlaces {
 };
 // `standard_error` is that of the running server; empty: it does not run.
 ServerLogPlaces FindServerLogs(const InstalledCluster& cluster, const std::string& standard_error);
-
-// Since the service's last successful start. `journal` is in journalctl's format short-iso. Pure.
-postgres::RepeatedError RepeatedErrorOfService(std::string_view journal);
 
 }  // namespace kembar::office

@@ -42,7 +42,7 @@ TEST(ServerFiles, ThePidFileTellsServersWithTheSamePathsApart) {
   EXPECT_FALSE(IsPidFileOf("", "5432", 0));
 }
 
-std::string LastServerError(const std::string& log) { return FindServerErrors(log).stopped_by; }
+std::string LastServerError(const std::string& log) { return FindStoppingError(log); }
 
 constexpr char kServerIsReady[] = "1 LOG:  database system is ready to accept connections\n";
 
@@ -98,6 +98,12 @@ TEST(LastServerError, NamesTheWrongLineOfAFile) {
             "1 FATAL:  could not load pg_hba.conf: invalid authentication method \"md6\"; line 9");
 }
 
+TEST(LastServerError, IsNotFromBeforeTheFirstDay) {
+  const std::string old = "2027-01-01 08:00:00 PANIC:  old";
+  EXPECT_EQ(FindStoppingError(old + "\n", "2027-01-01"), old);
+  EXPECT_EQ(FindStoppingError(old + "\n", "2027-01-02"), "");
+}
+
 TEST(LastServerError, HasNothingOfASessionsStatement) {
   for (const std::string& before : {std::string(), std::string(kServerIsReady)}) {
     EXPECT_EQ(LastServerError(before + "2 PANIC:  no space\n2 CONTEXT:  COPY t, line 1: a bid\n"),
@@ -106,52 +112,6 @@ TEST(LastServerError, HasNothingOfASessionsStatement) {
   EXPECT_EQ(LastServerError("1 LOG:  starting PostgreSQL\n2 PANIC:  no space\n2 DETAIL:  a bid\n"
                             "2 STATEMENT:  INSERT a bid\n"),
             "2 PANIC:  no space");
-}
-
-TEST(RepeatedServerError, IsTheLastOneThatCameMoreThanOnce) {
-  const RepeatedError error =
-      FindServerErrors(
-          "1 ERROR:  duplicate key\n2 ERROR:  duplicate key\n"
-          "3 ERROR:  invalid page in block 7\n4 ERROR:  invalid page in block 12\n"
-          "5 ERROR:  invalid page in block 7\n6 ERROR:  syntax error\n")
-          .repeated;
-  EXPECT_EQ(error.line, "5 ERROR:  invalid page in block 7");
-  EXPECT_EQ(error.count, 3U);
-  EXPECT_EQ(FindServerErrors("ERROR:  no table A\nERROR:  no table B\n").repeated.line, "");
-}
-
-TEST(RepeatedServerError, IsNoRefusedLoginOfRootAndNoClientThatHasGone) {
-  const std::string once =
-      "1 ERROR:  invalid page\n2 FATAL:  role \"root\" does not exist\n"
-      "3 LOG:  provided user name (kembar) and authenticated user name (root) do not match\n"
-      "3 FATAL:  Peer authentication failed for user \"kembar\"\n"
-      "4 FATAL:  connection to client lost\n";
-  EXPECT_EQ(FindServerErrors(once + once).repeated.line, "1 ERROR:  invalid page");
-}
-
-TEST(RepeatedServerError, LeavesOutWhatMayHoldABid) {
-  const std::pair<std::string, std::string> cases[] = {
-      {"1 ERROR:  bad",
-       "1 DETAIL:  a bid\n1 CONTEXT:  a bid\n1 STATEMENT:  'ERROR:  a bid\n"
-       "\tERROR:  a bid'\n1 LOG:  statement: archive command failed, a bid\n"},
-      {"1 FEHLER:  schlecht", "1 ZUSAMMENHANG:  a bid\n1 ANWEISUNG:  FEHLER:  a bid\n"},
-      {"1 ERREUR:  mauvais", "1 DÉTAIL:  a bid\n1 INSTRUCTION :  ERREUR:  a bid\n"},
-      {"1 ОШИБКА:  плохо", "1 ОПЕРАТОР:  ОШИБКА:  a bid\n"},
-      {"[4-1] 1 ERROR:  bad", "[4-2] 1 STATEMENT:  a\n[4-3] ERROR:  a bid\n#011ERROR:  a bid\n"},
-      {"1 LOG:  archive command failed with exit code 1", "1 DETAIL:  a password\n"}};
-  for (const auto& [error, rest] : cases) {
-    const std::string once = error + "\n" + rest;
-    EXPECT_EQ(FindServerErrors(once + once).repeated.line, error);
-  }
-}
-
-TEST(RepeatedServerError, IsNotFromBeforeTheLastStart) {
-  const std::string old = "2027-01-01 08:00:00 ERROR:  old\n2027-01-01 08:00:01 ERROR:  old\n";
-  EXPECT_EQ(FindServerErrors(old, "2027-01-01").repeated.count, 2U);
-  EXPECT_EQ(FindServerErrors(old, "2027-01-02").repeated.line, "");
-  for (const char* start :
-       {kServerIsReady, "1 LOG:  Datenbanksystem ist bereit, um Verbindungen anzunehmen\n"})
-    EXPECT_EQ(FindServerErrors(old + start + "2 ERROR:  old\n").repeated.line, "") << start;
 }
 
 }  // namespace

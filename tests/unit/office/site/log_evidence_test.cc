@@ -76,19 +76,6 @@ TEST_F(ServerLogPlacesTest, WithoutACollectorItIsTheStandardErrorOrSyslog) {
   EXPECT_TRUE(FindServerLogs(cluster_, "/srv/pg.log").in_journal);
 }
 
-TEST(RepeatedErrorOfService, CountsSinceTheLastSuccessfulStart) {
-  const std::string failed =
-      "09:00 tebo systemd[1]: Starting kembard.service...\n"
-      "09:01 tebo kembard[7]: level=error msg=\"no name\"\n"
-      "09:02 tebo kembard[7]: level=info msg=\"stops\"\n";
-  const postgres::RepeatedError error = RepeatedErrorOfService(failed + failed);
-  EXPECT_EQ(error.line, "09:01 level=error msg=\"no name\"");
-  EXPECT_EQ(error.count, 2U);
-  EXPECT_EQ(RepeatedErrorOfService(failed).line, "");
-  const std::string started = "09:03 tebo systemd[1]: Started kembard.service.\n";
-  EXPECT_EQ(RepeatedErrorOfService(failed + failed + started).line, "");
-}
-
 TEST(ExplainWalUse, NamesWhatKeepsTheWal) {
   constexpr uint64_t kGb = 1'000'000'000;
   WalUse wal{.dir = "/pg/pg_wal",
