@@ -105,7 +105,8 @@ kembar_layer(tools/common/history history USES ${client} replicator/plan)
 kembar_layer(tools/common/files files USES ${client} replicator/plan common/history)
 kembar_layer(tools/common/sql sql USES ${client} common/postgres common/history)
 kembar_layer(tools/common/incidents incidents USES ${client} replicator/plan common/mapping common/history)
-kembar_layer(tools/common/settings settings USES ${tool} proto/wire node/connection common/mapping common/files)
+kembar_layer(tools/common/settings settings USES ${tool} proto/wire node/connection common/mapping common/files
+  common/postgres)
 kembar_layer(tools/common/disk_space disk_space USES ${client} common/mapping common/postgres common/history
   common/files common/settings)
 kembar_layer(tools/common/status status USES ${client} common/json)

@@ -20,6 +20,7 @@
 #include "node/connection/status_at_address.h"
 #include "node/http/https_server.h"
 #include "node/service/clock.h"
+#include "node/service/data_mount.h"
 #include "node/service/disk.h"
 #include "node/service/errno_cause.h"
 #include "node/service/fd.h"
@@ -117,18 +118,14 @@ Status CheckPort(const NodeConfig& config) {
   if (error != EADDRINUSE) return free;
   const Result<v1::StatusResponse> user = StatusAtAddress(LocalAddressOf(config.listen));
   if (user.ok() && user->node() == config.name) return {};
-  const std::string port = config.listen.substr(config.listen.rfind(':') + 1);
-  const Msg seen = user.ok() ? Msg("node {} answers there", {user->node()}) : user.status().what();
-  // Silence, or a certificate that is refused, may well come from this node itself.
+  // Silence, or a certificate that is refused, comes from this node itself if it is running.
   const bool is_other = user.ok() || user.status().cause() == Cause::kNotKembar;
-  return {
-      Code::kPrecondition, free.what() + "; " + seen,
-      is_other
-          ? Msg("stop the program that has this port. This names it: sudo ss -ltnp 'sport = :{}'",
-                {port})
-          : Msg("see which program has this port: sudo ss -ltnp 'sport = :{}'. If it is kembard, "
-                "see why it is not responding: sudo journalctl -n 20 -u kembard",
-                {port})};
+  if (!is_other && IsDataDirectoryOpen(config.data))
+    return user.status().Prepend(Msg::Plain(config.listen));
+  const Msg seen = user.ok() ? Msg("node {} answers there", {user->node()}) : user.status().what();
+  return {Code::kPrecondition, free.what() + "; " + seen,
+          Msg("stop the program that has this port. This names it: sudo ss -ltnp 'sport = :{}'",
+              {config.listen.substr(config.listen.rfind(':') + 1)})};
 }
 
 // Writes to a file without a name. A disk that cannot make one may still be sound. A folder that is
@@ -173,6 +170,7 @@ Status CheckFreeSpace(const std::string& folder, uint64_t needed) {
 
 Status CheckData(const NodeConfig& config) {
   namespace fs = std::filesystem;
+  RETURN_IF_ERROR(CheckMounted(config.data));
   Status written = CheckDiskWrites(config.data);
   if (!written.ok() && written.code() != Code::kFull) return written;
   RETURN_IF_ERROR(CheckDirectoryOwner(config.data));

@@ -156,7 +156,6 @@ NodeFacts NodeParts::Facts(Engine::Statuses logs, Asker asker) const {
   facts.revocation_mistake = RevocationMistake().message();
   facts.page_fault = web->fault();
   facts.config_mistake = at->mistake.message();
-  facts.not_mounted = directory.not_mounted();
   facts.disk_free_bytes = space.free_bytes;
   facts.disk_reserve_bytes = at->disk_reserve_bytes;
   facts.space_needed_bytes = kBlobReserves * at->disk_reserve_bytes;

@@ -40,6 +40,7 @@ constexpr uint64_t kIndexedAtStartMax = 20'000;
 Status NodeParts::Start() {
   RETURN_IF_ERROR(UseTls(config.tls));
   RETURN_IF_ERROR(CheckExposure(config));
+  RETURN_IF_ERROR(CheckMounted(config.data));
   RETURN_IF_ERROR(OpenPorts());
   RETURN_IF_ERROR(OpenStore());
   RETURN_IF_ERROR(revocations.Open(config.data, rebuilt_from));
@@ -78,11 +79,11 @@ Status NodeParts::OpenStore() {
                                             .write_buffer_bytes = config.write_buffer_bytes,
                                             .salvage = salvage,
                                             .index_at_open_max = kIndexedAtStartMax}));
+  directory.Opened(store->node_uuid());
   RETURN_IF_ERROR(DeleteUnfinishedFiles(config.data));
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
   if (error) return {Code::kIo, Msg("protect {}: {}", {config.data, ErrnoMsg(error.value())})};
-  directory.Opened(store->node_uuid());
   LogInfo("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
   // The chunks are inside the data directory, so that a copy of that directory is complete.
@@ -274,10 +275,15 @@ Status NodeParts::StartEngine() {
 }
 
 Status NodeParts::StartServer() {
+  // The office is where its log was created.
+  const auto office_of = [this](const std::string& log) {
+    const Result<Record> first = ReadRecord(*store, log, 1);
+    return first.ok() ? links->ViewOf(OriginalSiteOf(first->payload)).institution : "";
+  };
   const ServiceParts parts{
       .server = &server,
       .engine = engine.get(),
-      .gate = &gate.emplace(engine.get(), access.get()),
+      .gate = &gate.emplace(engine.get(), access.get(), office_of),
       .blobs = blobs.get(),
       .runner = runner.get(),
       .ledgers = ledgers.get(),

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/data_mount.h"
 
+#include <fcntl.h>
 #include <mntent.h>
 #include <sys/stat.h>
 
+#include <unistd.h>
 #include <algorithm>
 #include <array>
 #include <filesystem>
@@ -12,7 +14,9 @@
 #include <set>
 #include <sstream>
 
+#include "node/service/fd.h"
 #include "node/service/random.h"
+#include "replicator/base/escape.h"
 
 namespace kembar {
 namespace {
@@ -62,6 +66,26 @@ std::string MissingMount(const std::string& dir, const char* fstab, const char* 
     return point.substr(0, point.size() - 1);
   }
   return {};
+}
+
+Status CheckMounted(const std::string& dir) {
+  const std::string point = MissingMount(dir);
+  if (point.empty()) return {};
+  return Status(Code::kPrecondition, Msg("the disk of {} is not mounted", {dir}))
+      .Fix("sudo mount " + ShellWord(point));
+}
+
+bool IsDataDirectory(int at, const std::string& path) {
+  return std::ranges::all_of(std::array{"/blobs/CURRENT", "/CURRENT", "/IDENTITY"},
+                             [&](const char* name) {
+                               return ::faccessat(at, (path + name).c_str(), F_OK, AT_EACCESS) == 0;
+                             });
+}
+
+bool IsDataDirectoryOpen(const std::string& dir) {
+  const Fd file(::open((dir + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC));
+  struct flock lock{.l_type = F_WRLCK};
+  return file.ok() && ::fcntl(file.get(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
 std::string MountPointOf(const std::string& dir, const std::string& mountinfo) {

@@ -26,13 +26,13 @@ bool IsHiddenByOtherDisk(std::filesystem::path dir, uint64_t device) {
 DataDirectory::DataDirectory(std::string dir, std::string node)
     : dir_(std::move(dir)),
       node_(std::move(node)),
-      not_mounted_(MissingMount(dir_)),
-      new_uuid_(!not_mounted_.empty() || IsOnEmptyMountPoint(dir_) ? NewStandInUuid() : "") {}
+      new_uuid_(IsOnEmptyMountPoint(dir_) ? NewStandInUuid() : ""),
+      opened_(IdOfDirectory(dir_)) {}
 
 void DataDirectory::Opened(const std::string& uuid) {
+  ExitIfCovered();
   uuid_ = uuid;
   opened_ = IdOfDirectory(dir_);
-  if (!not_mounted_.empty()) LogError("disk_not_mounted at=\"{}\"", not_mounted_);
   if (uuid == new_uuid_) LogInfo("store_begun_in_empty_folder dir=\"{}\"", dir_);
 }
 

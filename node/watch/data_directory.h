@@ -22,7 +22,6 @@ class DataDirectory {
 
   // The identity for the directory if it is new. Empty: an ordinary one.
   const std::string& new_uuid() const { return new_uuid_; }
-  const std::string& not_mounted() const { return not_mounted_; }
   void Opened(const std::string& uuid);
 
   // Whether this is a stand-in, and the log had counted on another directory of this node before.
@@ -41,7 +40,6 @@ class DataDirectory {
   };
 
   const std::string dir_, node_;
-  const std::string not_mounted_;
   const std::string new_uuid_;
   std::string uuid_;
   DirectoryId opened_;

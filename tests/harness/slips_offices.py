@@ -44,7 +44,7 @@ stop() {
 start() {
   [ ! -e $pid ] || return 0
   touch $pid
-  setsid -f sh -c "cd /; setpriv --reuid kembar --regid kembar --clear-groups --inh-caps $rights \
+  setsid -f sh -c "cd /; env -i PATH=$PATH setpriv --reuid kembar --regid kembar --clear-groups --inh-caps $rights \
     --ambient-caps $rights $unit --config /etc/kembar/$file & echo \$! >$pid; wait; rm $pid" \
     </dev/null &>>/mnt/$HOSTNAME/$unit.log
   until (: </dev/tcp/127.0.0.1/$port) 2>/dev/null; do [ -e $pid ] || return 1; sleep 0.1; done

@@ -19,6 +19,7 @@
 #include "tools/agent/postgres/server/guard.h"
 #include "tools/agent/postgres/server/removal.h"
 #include "tools/agent/tasks.h"
+#include "tools/common/settings/agent_file.h"
 
 namespace kembar::agent {
 namespace {
@@ -29,7 +30,8 @@ constexpr char kRemovalOption[] = "--removal";
 
 Result<common::AgentConfig> LoadWithoutMappings(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  return common::ParseConfig(text, file);
+  ASSIGN_OR_RETURN(common::AgentConfig config, common::ParseConfig(text, file));
+  return common::WithDsnsOfService(std::move(config));
 }
 
 class AgentDaemon final : public Daemon {

@@ -4,8 +4,9 @@
 """A node that starts on an empty mount point says so, and takes its real disk back."""
 import os
 import tempfile
+import unittest
 
-from cluster import ClusterTest, main, wait_for
+from cluster import ClusterTest, main, program, run, wait_for
 
 
 class EmptyMountTest(ClusterTest):
@@ -43,6 +44,17 @@ class EmptyMountTest(ClusterTest):
         cluster.wait_level()
         wait_for("the alarms to end", lambda: not self.alarms(cluster) & {"began-empty", "link-refused"})
         self.assertEqual([r["item"] for r in cluster.records(at="jambi") if r["package"] == "test/1"], ["a", "b", "c"])
+
+    @unittest.skipIf(os.geteuid() != 0, "only root can give a program its own /etc/fstab")
+    def test_a_node_does_not_start_before_the_disk_that_fstab_names(self):
+        jambi = self.make_cluster("tebo", "jambi")["jambi"]
+        os.mkdir(jambi.data)
+        fstab = self.path("fstab", f"/dev/sdz1 {jambi.data} ext4 nofail\n")
+        done = run("unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/fstab && exec "$@"', fstab,
+                   program("kembard"), "--config", jambi.config_path)
+        self.assertEqual(done.code, 1, str(done))
+        self.assertIn(f"sudo mount {jambi.data}", done.err)
+        self.assertEqual(os.listdir(jambi.data), [])
 
     def test_a_node_ends_when_an_empty_disk_hides_its_directory(self):
         """A link to another file system stands for the mount."""

@@ -14,6 +14,7 @@
 
 #include "node/service/awaiting.h"
 #include "node/service/clock.h"
+#include "node/service/data_mount.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/schema/limits.h"
@@ -79,6 +80,11 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
   };
   if (std::ranges::count(directory, '/') + 1 >= kDepthMax)
     return note(directory, Cause::kPathTooLong);
+  if (IsDataDirectory(at, ".")) {
+    if (directory.empty()) return note(directory, Cause::kNone);
+    scan->of_nodes.insert(directory);
+    return;
+  }
   if (visitor.entered) visitor.entered(directory, at);
   if (struct stat own; fstat(at, &own) == 0) scan->directories[directory] = FactsOf(own);
   const auto note_errno = [&note, scan](const std::string& path) {

@@ -78,6 +78,8 @@ struct TreeScan {
   std::map<std::string, Cause> causes = {};  // of those in `unreadable` that gave an error
   std::map<std::string, std::string> errors =
       {};  // the system's reason, such as "Stale file handle"
+  // The data directories of nodes. They are not entered, because a log must not record itself.
+  std::set<std::string> of_nodes = {};
 };
 // One cause for them all. A disk that answers with errors comes first.
 Cause CauseOfUnreadable(const std::map<std::string, Cause>& causes);

@@ -2,6 +2,7 @@
 #include "tools/common/postgres/access_facts.h"
 
 #include <filesystem>
+#include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/ownership.h"
 
 namespace kembar::postgres {
@@ -197,7 +198,7 @@ std::string PlaceOfDsn(const std::string& dsn) {
   std::map<std::string, std::string> keywords = KeywordsOf(dsn);
   if (keywords.contains("hostaddr")) keywords.emplace("host", keywords.at("hostaddr"));
   const bool is_elsewhere = keywords.contains("service");  // a file of libpq has the rest
-  keywords.emplace("host", is_elsewhere ? "?" : "/var/run/postgresql");
+  keywords.emplace("host", is_elsewhere ? "?" : kSocketDir);
   keywords.emplace("port", is_elsewhere ? "?" : "5432");
   keywords.emplace("dbname", "?");
   return "host=" + keywords["host"] + " port=" + keywords["port"] + " dbname=" + keywords["dbname"];

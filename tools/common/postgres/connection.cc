@@ -210,6 +210,7 @@ Status Connection::Failure(const PGresult* result) {
     return std::string(text == nullptr ? "" : text);
   };
   sqlstate_ = field(PG_DIAG_SQLSTATE);
+  error_origin_ = field(PG_DIAG_SOURCE_FILE);
   const bool gone = PQstatus(conn_) != CONNECTION_OK;
   std::string message = OneLine(field(PG_DIAG_MESSAGE_PRIMARY));
   if (message.empty()) message = OneLine(PQerrorMessage(conn_));

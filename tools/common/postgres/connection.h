@@ -120,6 +120,8 @@ class Connection {
   Status ExecuteOne(const std::string& sql);
   // The SQLSTATE of the last failure, such as "55P03"; empty if the server gave none.
   const std::string& sqlstate() const { return sqlstate_; }
+  // The server's source file that has raised that error, such as "walsender.c".
+  const std::string& error_origin() const { return error_origin_; }
 
   // Runs COPY … TO STDOUT in text form, and calls `each` with the unescaped values of each row. An
   // error from `each` ends the COPY.
@@ -168,7 +170,7 @@ class Connection {
   Status LearnCharset();
 
   std::string where_;
-  std::string sqlstate_;
+  std::string sqlstate_, error_origin_;
   std::map<std::string, std::string> prepared_;  // the name of each query of QueryOften
   std::map<std::string, Rows> definitions_;      // the answers of QueryDefinitions
   Rows definitions_as_of_;                       // which transactions had ended before them

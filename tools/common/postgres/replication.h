@@ -50,6 +50,7 @@ class ReplicationStream : private Connection {
   // WAL, and commits that wait for a synchronous standby return.
   Status SendStatus(Lsn received, Lsn flushed, bool reply_wanted);
 
+  using Connection::error_origin;
   using Connection::sqlstate;
 
  private:

@@ -4,6 +4,7 @@
 #include <absl/strings/str_join.h>
 
 #include "replicator/base/config_text.h"
+#include "tools/common/postgres/dsn.h"
 
 namespace kembar::common {
 namespace {
@@ -14,10 +15,17 @@ std::string TomlLine(const std::string& key, const std::string& value) {
 
 }  // namespace
 
+AgentConfig WithDsnsOfService(AgentConfig config) {
+  if (config.postgres) config.postgres->dsn = postgres::DsnOfService(config.postgres->dsn);
+  if (config.sink) config.sink->dsn = postgres::DsnOfService(config.sink->dsn);
+  return config;
+}
+
 Result<AgentFile> ReadAgentFile(const std::string& file) {
   AgentFile read;
   ASSIGN_OR_RETURN(read.text, ReadConfigFile(file));
   ASSIGN_OR_RETURN(read.config, ParseConfig(read.text, file, ParseMode::kWhatFits));
+  read.config = WithDsnsOfService(std::move(read.config));
   read.http = read.config.http;
   if (const auto& postgres = read.config.postgres) {
     read.dsn = postgres->dsn;

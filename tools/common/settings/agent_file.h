@@ -21,6 +21,9 @@ inline constexpr char kMappingFile[] = "spse-mapping.toml";
 // That of the installed agent.
 inline std::string AgentFilePath() { return std::string(kConfigDir) + "/agent.toml"; }
 
+// So that its databases are the same in every shell (postgres::DsnOfService).
+AgentConfig WithDsnsOfService(AgentConfig config);
+
 struct AgentFile {
   std::string text;
   // What the commands ask for most. An empty value is not configured. Paths are resolved.

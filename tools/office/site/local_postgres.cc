@@ -275,7 +275,8 @@ Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& 
                                       {"sslrootcert", "/.postgresql/root.crt"},
                                       {"sslcrl", "/.postgresql/root.crl"}})
     keywords.emplace(keyword, service->home + file);
-  const std::string own = "password='' " + postgres::DsnOfKeywords(keywords);
+  const std::string own =
+      "password='' " + postgres::DsnOfService(postgres::DsnOfKeywords(keywords));
   std::unique_ptr<postgres::Connection> connection;
   RETURN_IF_ERROR(AsUser(*user, [&]() -> Status {
     ASSIGN_OR_RETURN(connection, postgres::Connection::Open({own, "kembarctl"}));

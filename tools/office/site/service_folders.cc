@@ -40,10 +40,13 @@ std::string FolderWithoutLinks(const std::string& folder) {
   return std::filesystem::path(FolderPath(folder)).parent_path();
 }
 
+std::string QuotedForUnit(const std::string& path) {
+  return path.contains(' ') ? '"' + path + '"' : path;
+}
+
 // With the minus, a service starts although the disk is absent, and can say so itself.
 std::string WritableLine(const std::string& folder) {
-  const char* const quote = folder.find(' ') == folder.npos ? "" : "\"";
-  return std::string("ReadWriteDirectories=") + quote + "-" + folder + quote;
+  return "ReadWriteDirectories=" + QuotedForUnit("-" + folder);
 }
 
 // A link in /home is hidden too, wherever it leads.
@@ -56,7 +59,7 @@ Result<std::vector<std::string>> LinesForPath(std::string_view shown, const std:
 }
 
 // Without lines, the file that an earlier `init` has left is deleted.
-Status PutDataDropIn(const std::vector<std::string>& lines) {
+Status PutDataDropIn(const std::string& data, const std::vector<std::string>& lines) {
   const std::string folder = std::string(kOwnUnits) + "/kembard.service.d";
   const std::string file = folder + "/" + kDataDropIn;
   std::error_code error;
@@ -65,7 +68,9 @@ Status PutDataDropIn(const std::vector<std::string>& lines) {
   if (error) return FileError(Msg("cannot use {}", {folder}), error);
   RETURN_IF_ERROR(SyncParentDirectory(folder));
   return WriteFile(file,
-                   "# Written by kembarctl init --data.\n[Service]\n" + Join(lines, "\n") + "\n",
+                   "# Written by kembarctl init --data.\n[Unit]\nRequiresMountsFor=" +
+                       QuotedForUnit(FolderWithoutLinks(data)) + "\n[Service]\n" +
+                       Join(lines, "\n") + "\n",
                    {.mode = 0644});
 }
 
@@ -148,7 +153,7 @@ Status OpenDataFolder(const std::string& data) {
   const Result<std::vector<std::string>> lines = LinesForPath(kStrictestNode, data);
   // Without systemd, the node is started by hand, and reaches any folder.
   if (!lines.ok()) return HasSystemd() ? lines.status() : Status();
-  RETURN_IF_ERROR(PutDataDropIn(*lines));
+  RETURN_IF_ERROR(PutDataDropIn(data, *lines));
   return HasSystemd() ? RunToEnd({"systemctl", "daemon-reload"}) : Status();
 }
 

@@ -11,12 +11,13 @@
 #include "kembar/v1/join.pb.h"
 #include "replicator/base/status.h"
 #include "tools/common/client/audience.h"
+#include "tools/common/postgres/dsn.h"
 #include "tools/office/site/receivers.h"
 #include "tools/office/site/this_server.h"
 
 namespace kembar::office {
 
-inline constexpr char kSocketDir[] = "/var/run/postgresql";
+using postgres::kSocketDir;
 inline constexpr char kTmpSocketDir[] = "/tmp";  // that of a server that was built from source
 inline constexpr char kUsualPostgresPort[] = "5432";
 inline constexpr char kUsualDatabase[] = "epns_prod";

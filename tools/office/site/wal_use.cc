@@ -33,7 +33,8 @@ Status AskWhatKeepsWal(const std::string& dsn, const std::string& own_slot, WalU
   wal->archiving_fails = postgres::Text(state.at(0)[1]) == "t";
   ASSIGN_OR_RETURN(const auto slots, postgres::ReadSlots(server.get()));
   for (const postgres::Slot& slot : slots)
-    wal->slots.push_back({slot.name, slot.retained_bytes(), slot.name == own_slot, slot.active()});
+    wal->slots.push_back(
+        {slot.name, slot.retained_bytes(), SeemsOwn(slot, {own_slot}), slot.active()});
   std::ranges::stable_sort(wal->slots, std::greater(), &WalUse::Slot::bytes);
   return {};
 }

@@ -118,6 +118,22 @@ class DocumentsTest(DocumentsCase):
             bungo.setblocking(False)
             self.assertRaises(BlockingIOError, bungo.accept)
 
+    def test_a_data_directory_among_the_uploads_is_not_recorded(self):
+        cluster = self.make_cluster("tebo", "jambi")
+        cluster["tebo"].data = os.path.join(self.uploads, "data")
+        cluster.configure()
+        cluster.start()
+        cluster.create_log("tebo")
+        self.write("kembar/CURRENT", b"a bid")
+        self.start_agent(cluster)
+        self.identical(cluster)
+        shutil.copytree(cluster["jambi"].data, self.path("copy"), ignore=shutil.ignore_patterns("*.log"))
+        os.rename(self.path("copy"), os.path.join(self.uploads, "kembar/old"))
+        self.write("later.pdf", b"later")
+        self.identical(cluster)
+        recorded = {one["item"] for one in cluster.records() if one["item"].startswith("document/")}
+        self.assertEqual(recorded, {"document/kembar/CURRENT", "document/later.pdf"})
+
     def test_an_empty_mount_is_no_deletion(self):
         cluster = self.start_cluster("tebo", "jambi")
         for i in range(20):

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with Lost.test_dropped_slot Lost.test_server_set_back
+# Tier: both, in the first with Lost.test_dropped_slot Lost.test_server_set_back Lost.test_only_an_error_of_the_slot_replaces_it
 """Changes between server and log were lost: somebody dropped the slot, a failover accepted loss, or the server
 was replaced by an old copy. The agent must notice this when it starts, report it, and make the log equal to
 the database again. An old copy waits for a person first. The earlier history stays."""
@@ -69,6 +69,27 @@ class Lost(CaptureTest):
         agent.start()
         self.assertFalse(warns(), "a restart has not ended the warning")
         say("slot dropped with changes in between: repaired, history kept")
+
+    def test_only_an_error_of_the_slot_replaces_it(self):
+        """A plugin that does not load gives the SQLSTATE of missing WAL."""
+        cluster = self.start_cluster("tebo", "jambi")
+        server, agent = self.prepare(cluster)
+        agent.terminate()
+        self.play(server)
+        server.set(dynamic_library_path="/nowhere")
+        server.reload()
+        agent.start(wait=False)
+        wait_for("the alarm", lambda: "58P01" in str(cluster.status()["alarms"]), 60)
+        server.set(dynamic_library_path="$libdir")
+        server.reload()
+        self.wait_captured(agent)
+        self.assertEqual(agent.metric("kembar_agent_slots_lost_total"), 0)
+
+        agent.terminate()
+        self.play(server)
+        server.reset_wal()
+        agent.start()
+        self.check_equal(cluster, server, agent, "its WAL was reset or deleted")
 
     def test_failover_with_accepted_loss(self):
         cluster = self.make_cluster("tebo", "jambi")

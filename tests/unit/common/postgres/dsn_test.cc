@@ -17,6 +17,17 @@ TEST(DsnOfKeywords, LibpqReadsEachValueBack) {
             "dbname='epns' host='db' port='5433' user='kembar'");
 }
 
+TEST(DsnOfService, NoVariableLeadsItElsewhere) {
+  const std::string dsn = "host=/run/postgresql dbname=epns";
+  EXPECT_EQ(DsnOfService(dsn), dsn);
+  for (const char* name : {"PGPORT", "PGHOST", "PGHOSTADDR", "PGPASSWORD"}) ::setenv(name, "1", 1);
+  const DsnKeywords whole = {
+      {"host", "/run/postgresql"}, {"hostaddr", ""}, {"port", "5432"}, {"dbname", "epns"}};
+  EXPECT_EQ(KeywordsOf(DsnOfService(dsn)), whole);
+  EXPECT_EQ(KeywordsOf(DsnOfService("postgresql:///epns")).at("host"), kSocketDir);
+  for (const char* name : {"PGPORT", "PGHOST", "PGHOSTADDR", "PGPASSWORD"}) ::unsetenv(name);
+}
+
 TEST(DsnOfKeywords, EmptyValuesAreKeptOnlyOnRequest) {
   const DsnKeywords keywords = {{"dbname", "epns"}, {"host", ""}};
   EXPECT_EQ(DsnOfKeywords(keywords), "dbname='epns'");

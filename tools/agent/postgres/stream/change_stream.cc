@@ -130,9 +130,15 @@ Status ChangeStream::NoteStreamFailure(Status status) {
   // The server calls WAL that it cannot decode an internal error. Such an error may also pass.
   const bool repeats =
       std::exchange(context_->stream_failure, status.message()) == status.message();
-  // 58P01: a WAL file is missing. The next session replaces the slot, after it has noted in the log
+  // Only these parts of the server read what belongs to the slot. An error of another part, such as
+  // a plugin that does not load, would meet a new slot too.
+  constexpr std::string_view kReaders[] = {"walsender.c", "xlogutils.c", "reorderbuffer.c",
+                                           "snapbuild.c"};
+  // 58P01: a file is missing. The next session replaces the slot, after it has noted in the log
   // that this server may have lost commits.
-  if (sqlstate == "58P01" || (repeats && sqlstate.starts_with("XX"))) context_->wal_gone = true;
+  if (std::ranges::contains(kReaders, connection->error_origin()) &&
+      (sqlstate == "58P01" || (repeats && sqlstate.starts_with("XX"))))
+    context_->wal_gone = true;
   if (sqlstate != "42704") return status;
   // The publication did not exist at the position that the server decodes.
   connection.reset();
