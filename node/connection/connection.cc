@@ -45,6 +45,9 @@ constexpr char kServerName[] = "node.kembar";
 // takes this period from the environment alone. It is set before any thread runs.
 [[maybe_unused]] const int kBackupPollIsSet =
     ::setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "200", /*overwrite=*/0);
+// gRPC's own resolver waits for the DNS server even if /etc/hosts has the name.
+[[maybe_unused]] const int kResolverIsSet =
+    ::setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);
 
 // The settings of both ends. `set` is called with the name and the value of each.
 template <class Set>
@@ -63,6 +66,11 @@ void SetCommon(const Set& set) {
   // gRPC would decompress a message of any size before it checks the limit.
   set(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   set(GRPC_ARG_ENABLE_CHANNELZ, 0);  // nobody reads these statistics
+}
+
+// An IPv6 address is in brackets, and an IPv4 address has no letter.
+bool IsHostName(const std::string& address) {
+  return !address.starts_with('[') && address.find_first_not_of("0123456789.:") != address.npos;
 }
 
 constexpr char kAnswersKey[] = "kembar-answers";
@@ -191,6 +199,8 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_m
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // our clients retry by themselves
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // nodes are never behind a web proxy
+  // By default, a filtered address of a name would take all the time. This tries them side by side.
+  if (IsHostName(address)) arguments.SetLoadBalancingPolicyName("round_robin");
   arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, kServerName);
   arguments.SetMaxReceiveMessageSize(kMessageBytes);
   arguments.SetMaxSendMessageSize(kMessageBytes);

@@ -227,7 +227,8 @@ class Dialled {
     if (Await(POLLOUT, end) && ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0)
       error = errno;
     if (error != ETIMEDOUT) return error == 0 ? Status() : ConnectFailure(error);
-    return Silence(Msg("no TCP connection is established"), kAskForNetwork);
+    return Silence(Msg("no TCP connection is established"),
+                   Msg("check the firewalls, the network and the VPN"));
   }
 
   bool Await(int16_t events, Instant end) const {

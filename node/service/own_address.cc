@@ -17,7 +17,8 @@ Status CheckOwnAddress(const std::string& where, const std::string& address) {
 
 Status NoAddressOfThisServer(const std::string& where, const std::string& address) {
   return {Code::kNotFound, Msg("{} has {}, which is no address of this server", {where, address}),
-          Msg("see docs/more/move.md, \"An address changes\"")};
+          Msg("see which addresses it has: ip -brief address. If the address has changed for good, "
+              "see docs/more/move.md, \"An address changes\"")};
 }
 
 std::string LocalAddressOf(const std::string& listen) {

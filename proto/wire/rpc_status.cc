@@ -110,6 +110,7 @@ constexpr Reason kReasons[] = {
      MsgPattern("does the site accept your certificate? See --tls-cert and --tls-ca")},
     {"failed to connect to all addresses", MsgPattern("no response"),
      MsgPattern("is the network or VPN up?")},
+    {"all backends failing", MsgPattern("no response"), MsgPattern("is the network or VPN up?")},
     {"Deadline Exceeded", MsgPattern("no response in time"),
      MsgPattern("is the network or VPN up?")},
     {"Socket closed", MsgPattern("the connection was lost"), {}},
