@@ -19,17 +19,18 @@ constexpr int64_t kStatementWaitMs = 300'000;
 WebFrontend::WebFrontend(const std::string& node, Engine* engine, const DocumentLedgers* ledgers,
                          bool certified, SummaryStore* summaries,
                          const std::function<NodeSnapshot()>& snapshot)
-    : snapshot_(snapshot),
+    : certified_(certified),
+      snapshot_(snapshot),
       catalog_(node, engine, ledgers, certified, summaries),
       committee_(node, snapshot,
                  {.catalog = &catalog_, .wait_ms = kBrowserWaitMs, .calls = &status_pages_}),
       https_([this](const WebRequest& request) { return committee_.Answer(request); }) {}
 
 HttpPages WebFrontend::PlainPages(const std::string& listen) {
-  const bool local = IsLoopback(ParseHostPort(listen)->host);
+  const bool is_demo = !certified_ && IsLoopback(ParseHostPort(listen)->host);
   return NodePages(
       snapshot_,
-      {.catalog = local ? &catalog_ : nullptr, .wait_ms = kPlainWaitMs, .calls = &status_pages_});
+      {.catalog = is_demo ? &catalog_ : nullptr, .wait_ms = kPlainWaitMs, .calls = &status_pages_});
 }
 
 void WebFrontend::Serve(const PageConfig& config) {

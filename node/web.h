@@ -40,6 +40,7 @@ class WebFrontend {
   void Stop();
 
  private:
+  const bool certified_;
   const std::function<NodeSnapshot()> snapshot_;
   PackageCatalog catalog_;
   TimedCalls status_pages_{/*late_max=*/2};

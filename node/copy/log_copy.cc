@@ -417,7 +417,7 @@ Status LogCopy::ReadBack(int64_t now_us) {
     summary.held.push_back(added.first);
   }
   summary.held.insert(summary.held.end(), older, held_before_.cend());
-  return WriteFile(summary_path_, EncodeCopySummary(summary), kPrivateFile);
+  return WriteFile(summary_path_, EncodeCopySummary(summary));
 }
 
 Status LogCopy::CheckEnd() const {

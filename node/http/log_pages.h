@@ -29,12 +29,10 @@ class LogAccess {
 
   const std::string& log() const { return context.scope.log; }
   std::string Office() const { return settings.office.empty() ? SiteName(log()) : settings.office; }
-  // Whether the reader may not learn what could give a bidder away, such as the name of a file.
-  bool HidesNames() const { return settings.hide_names && !reader.reads_log; }
-  // Alarms, notes and the reasons of operators may name any package and any file.
-  bool SeesDetails() const {
-    return reader.SeesAll() && (reader.account == nullptr || !HidesNames());
-  }
+  // Only kembarctl may show what could give a bidder away, such as the name of a file.
+  bool HidesNames() const { return !reader.reads_log; }
+  // Alarms and the reasons of operators may name any package.
+  bool SeesDetails() const { return reader.account == nullptr; }
 
   // The packages up to this record (0: now), also the deleted ones. They live as long as `list`.
   // The reader must be allowed a package by its work unit of then, and by that of now.
@@ -70,6 +68,8 @@ class LogAccess {
 
 // The greater value first.
 void SortByValue(std::vector<const TenderInfo*>* tenders);
+inline constexpr MsgPattern kNamesAreHidden =
+    MsgPattern("The documents are numbered, because their names can give bidders away.");
 // The field of the header that searches packages.
 inline constexpr MsgPattern kSearchPackages = MsgPattern("Tender code or name of a package");
 

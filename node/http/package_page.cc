@@ -12,7 +12,6 @@
 #include "node/http/takeover_news.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
-#include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/package_texts.h"
 
@@ -51,7 +50,7 @@ class PackagePage : HtmlPage {
     Facts();
     DocumentsSection();
     FormerSection();
-    RETURN_IF_ERROR(RowsAndHistory());
+    History();
     return End(NodeLine(*access_.node, *this), access_.reader.account);
   }
 
@@ -156,8 +155,7 @@ class PackagePage : HtmlPage {
       Paragraph(Say(MsgPattern("This package has no documents.")));
       return EndSection();
     }
-    Section(MsgPattern("Documents"),
-            access_.HidesNames() ? Say(MsgPattern("The office hides the names of files.")) : "");
+    Section(MsgPattern("Documents"), Say(kNamesAreHidden));
     const auto shown = std::span(documents_).first(std::min(documents_.size(), kDocumentsShown));
     const auto first = shown.first(std::min(shown.size(), kDocumentsAtFirst));
     Table(first);
@@ -232,13 +230,12 @@ class PackagePage : HtmlPage {
     EndDetails();
   }
 
-  // The values of rows are not shown: a bid's price is secret until the bids are opened.
-  Status RowsAndHistory() {
+  // Rows are not shown: a bid's price is secret, and so is the number of bids.
+  void History() {
     struct DayOfChanges {
       int64_t last_us = 0;
       uint64_t changes = 0;
     };
-    std::map<std::string, uint64_t> tables;
     std::map<std::string, DayOfChanges, std::greater<>> days;
     uint64_t changes = 0;
     for (const auto& [index, record] : history_.records) {
@@ -247,29 +244,9 @@ class PackagePage : HtmlPage {
       day = {std::max(day.last_us, record.time_us), day.changes + 1};
       ++changes;
     }
-    const ItemQuery query{.package = tender_.package,
-                          .as_of = access_.context.scope.as_of,
-                          .brief = true,
-                          .living = true};
-    const auto each = [&tables](const ItemVersion& version) {
-      const ItemName name = ParseItem(version.item);
-      if (name.kind == ItemKind::kRow) ++tables[name.table.Display()];
-      return true;
-    };
-    RETURN_IF_ERROR(ForEachVersion(*access_.context.store, access_.log(), query, each));
-    constexpr std::string_view kFolded = "<details><summary>{}</summary><table class=pairs>";
-    // The number of rows in a table can tell how many have made a bid.
-    if (!tables.empty() && !access_.HidesNames()) {
-      Html(kFolded,
-           {Say(MsgPattern("{} in {}"),
-                {Rows(tender_.items), Count(tables.size(), MsgPattern("{table|tables}"))})});
-      for (const auto& [table, rows] : tables) {
-        Html("<tr><td>{}<td class=n>{}", {table, Number(rows)});
-      }
-      Html("</table></details>\n");
-    }
     const auto counted = [this](uint64_t n) { return Count(n, MsgPattern("{change|changes}")); };
-    Html(kFolded, {Say(MsgPattern("History: {}"), {counted(changes)})});
+    Html("<details><summary>{}</summary><table class=pairs>",
+         {Say(MsgPattern("History: {}"), {counted(changes)})});
     size_t shown = 0;
     for (const auto& [date, day] : days) {
       if (++shown > kDaysOfChangesShown) break;
@@ -277,7 +254,6 @@ class PackagePage : HtmlPage {
            {Say(MsgPattern("Until {}"), {DatedTimestamp(day.last_us)}), counted(day.changes)});
     }
     Html("</table></details>\n");
-    return {};
   }
 
   const LogAccess& access_;

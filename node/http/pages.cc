@@ -73,9 +73,7 @@ MsgPattern FailurePattern(const Status& failure) {
   switch (failure.code()) {
     case Code::kNotFound:
       return MsgPattern("There is no such page, or it is not among the packages that you may see.");
-    case Code::kDenied:
-      return MsgPattern(
-          "Packages are shown only after a login, or at a local address of this server.");
+    case Code::kDenied: return MsgPattern("Packages are shown only after a login.");
     case Code::kInvalid:
       return MsgPattern(
           "Name one package, or a start that lies before the end and not in the future.");

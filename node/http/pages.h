@@ -3,7 +3,8 @@
 // primary is. Each request takes one fresh snapshot and renders it.
 //
 // Names of documents can reveal who has made a bid. So a node shows packages only to those who have
-// logged in (committee.h), and where its address for plain HTTP is a loopback address.
+// logged in (committee.h), and never those names. Only a node without TLS, such as the demo's, also
+// shows packages at a loopback address.
 //
 // Pure, except for packages, delays and outages, which are read when a page shows them.
 #pragma once

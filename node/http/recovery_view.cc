@@ -80,8 +80,7 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
   ASSIGN_OR_RETURN(OutageSearch search,
                    SearchOutage(access, outage, only, access.Rules(), /*offers=*/true));
   Shortfall found = std::move(search.shortfall);
-  if (!found.unknown.empty() && !access.SeesDetails())
-    found.unknown = Msg("the log cannot be read");
+  if (!found.unknown.empty() && access.HidesNames()) found.unknown = Msg("the log cannot be read");
   if (access.reader.SeesAll()) return found;
   const auto is_hidden = [&search](const auto& one) {
     return !search.allowed.contains(one.package);
@@ -101,8 +100,7 @@ AccountInTime AccountOfOutage(const LogAccess& access, const Outage& outage) {
 
 Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,
                                          const std::string& only) {
-  // A row may name the file of another work unit. The package's own page tells these apart.
-  if (access.HidesNames() || !access.reader.SeesAll()) account.LimitNames(0);
+  if (access.HidesNames()) account.LimitNames(0);
   // A file outside the packages may be that of any work unit, so an account learns only the number.
   if (access.reader.account != nullptr && account.missing.contains(kNoPackage))
     account.missing[kNoPackage] = {.count = account.CountOf(kNoPackage)};

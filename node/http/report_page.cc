@@ -165,9 +165,7 @@ class StatementWriter : PageWording {
                       {"sites", sites},
                       {"flaw", FlawName(document.flaw)}});
     }
-    if (access_.HidesNames()) {
-      part.paragraphs.push_back(Say(MsgPattern("The office hides the names of files.")));
-    }
+    if (access_.HidesNames()) part.paragraphs.push_back(Say(kNamesAreHidden));
     facts_["documents"] = std::move(list);
     return part;
   }
@@ -310,7 +308,7 @@ class StatementWriter : PageWording {
       return "sudo kembarctl " + one.Command() + (one.IsOfRows() ? "" : " --to DIR") + " --log " +
              ShellWord(access_.log());
     };
-    const bool details = access_.SeesDetails();
+    const bool details = !access_.HidesNames();
     if (details) facts_["shortfall"] = ShortfallJson<StatedFacts>(found, command_of);
     std::erase_if(found.incomplete,
                   [&listed](const LackedFiles& one) { return listed.CountOf(one.package) > 0; });

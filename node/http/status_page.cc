@@ -101,7 +101,6 @@ class StatusPage : HtmlPage {
       CountsSection();
     }
     BeginDetails(Say(MsgPattern("Evidence and history")));
-    if (!ForStaff()) NotesSection();
     EvidenceSection();
     if (!ForStaff()) MonthAndChecks();
     DaySection(node_, log_, this);
@@ -122,6 +121,7 @@ class StatusPage : HtmlPage {
   // As in `status`, the files that a takeover has lost get their own steps.
   void StepsSection() {
     SituationFacts facts = SituationAtNode(node_, log_, verdict_.reasons);
+    for (auto& raised : facts.alarms) raised.alarm = WithoutFileNames(raised.alarm);
     const auto& takeovers = takeover_.history.takeovers;
     if (takeover_.found && !takeovers.empty()) facts.takeover = takeovers.rbegin()->second;
     NextStepsSection(facts, this, verdict_.safe ? PackageLabels() : LabelsOfSeen(seen_, now_us));
@@ -136,9 +136,6 @@ class StatusPage : HtmlPage {
   }
 
   // Without the settings, nobody knows what an account may see.
-  bool SeesDetails() const {
-    return access_.ok() ? access_->SeesDetails() : reader_.account == nullptr;
-  }
 
   // The packages of the reader that `pick` chooses, the greatest value first.
   template <class Pick>
@@ -178,7 +175,7 @@ class StatusPage : HtmlPage {
     if (LeadsWithTakeover()) return takeover_.Headline(*this);
     CountAndValue stake;
     if (LeadsWithPackages() && !Incomplete(&stake).empty()) return IncompleteSentence(stake);
-    return Headline(verdict_, SeesDetails());
+    return Headline(verdict_, ForStaff());
   }
 
   // Above a list that was searched for, the verdict takes one line.
@@ -236,9 +233,9 @@ class StatusPage : HtmlPage {
     std::vector<Alarm> others(verdict_.reasons.begin() + 1, verdict_.reasons.end());
     std::erase_if(others, [this](const Alarm& alarm) {
       return (alarm.condition == Condition::kPackagesIncomplete && seen_.ok()) ||
-             AlarmSentence(alarm, SeesDetails()) == FirstSentence();
+             AlarmSentence(alarm, ForStaff()) == FirstSentence();
     });
-    AlarmList(others, SeesDetails(), this);
+    AlarmList(others, ForStaff(), this);
     if (CountAndValue stake; !LeadsWithPackages() && !Incomplete(&stake).empty()) {
       Html("<ul class=alarms><li>");
       State(Severity::kWarning, IncompleteSentence(stake));
@@ -280,7 +277,7 @@ class StatusPage : HtmlPage {
       return FollowsFromTakeover(alarm) ||
              (alarm.condition == Condition::kPackagesIncomplete && seen_.ok());
     });
-    AlarmList(others, SeesDetails(), this);
+    AlarmList(others, ForStaff(), this);
   }
 
   void TakeoverSection() {
@@ -330,7 +327,7 @@ class StatusPage : HtmlPage {
   void NotesSection() {
     std::vector<Alarm> notes = NodeNotes(node_);
     std::erase_if(notes, [this](const Alarm& note) { return note.log != log_; });
-    if (notes.empty() || !SeesDetails()) return;
+    if (notes.empty()) return;
     Section(MsgPattern("Notes"), Say(MsgPattern("These ask nobody to act.")));
     PackageLabels labels;
     if (seen_.ok()) {
@@ -338,8 +335,9 @@ class StatusPage : HtmlPage {
     }
     for (Alarm& note : notes) {
       if (!access_.ok()) note.subjects.clear();  // this reader is shown no packages
-      if (note.condition == Condition::kFilesMissing && !ForStaff()) note.subjects.clear();
-      Paragraph(SiteName(WithPlainNames(TextIn(language, NoteMsg(note, labels)))) + ".");
+      Paragraph(
+          SiteName(WithPlainNames(TextIn(language, NoteMsg(WithoutFileNames(note), labels)))) +
+          ".");
     }
     EndSection();
   }
@@ -512,7 +510,7 @@ class StatusPage : HtmlPage {
     for (const auto& [known, good, bad] : findings) {
       if (known == name) return Say(holds ? good : bad);
     }
-    return SeesDetails() ? TextIn(language, evidence.text) : "";
+    return ForStaff() ? TextIn(language, evidence.text) : "";
   }
 
   void EvidenceSection() {

@@ -89,7 +89,7 @@ struct TakeoverParts {
     if (packages.empty() && !loss.packages.empty()) return {};
     list->push_back({{"kind", loss.kind}, {"packages", packages}});
     Msg text = Msg("Some data has not come back. The IT staff knows which.");
-    if (access.SeesDetails()) {
+    if (!access.HidesNames()) {
       const auto count = [](const auto& known) { return known ? NewsFacts(*known) : NewsFacts(); };
       list->back().update({{"what", loss.what},
                            {"rows", count(loss.rows)},
@@ -146,14 +146,14 @@ struct TakeoverParts {
         .columns = {wording.Say(MsgPattern("Package")),
                     wording.Say(of_clones ? MsgPattern("What differs")
                                           : MsgPattern("What came too late"))}};
-    if (access.SeesDetails()) part.columns.push_back(wording.Say(MsgPattern("Stored in")));
+    if (!access.HidesNames()) part.columns.push_back(wording.Say(MsgPattern("Stored in")));
     for (const auto& [package, late] : history.Late()) {
       if (!Sees(package)) continue;
       part.rows.push_back({package == kNoPackage ? wording.Say(MsgPattern("Outside the packages"))
                                                  : Text(TenderMsg(LabelIn(labels, package))),
                            Text(RowsAndFilesMsg(late.rows, late.files))});
       list->push_back({{"package", package}, {"rows", late.rows}, {"files", late.files}});
-      if (!access.SeesDetails()) continue;
+      if (access.HidesNames()) continue;
       part.rows.back().push_back(Join(std::vector(late.where.begin(), late.where.end()), ", "));
       list->back().update({{"names", late.names}, {"where", late.where}});
     }
@@ -166,8 +166,8 @@ struct TakeoverParts {
                     "The committee decides about it."))};
     }
     for (const Msg& sentence : history.Unexamined())
-      part.paragraphs.push_back(Text(
-          access.SeesDetails() ? sentence : Msg("A part of the old server was not examined.")));
+      part.paragraphs.push_back(
+          Text(access.HidesNames() ? Msg("A part of the old server was not examined.") : sentence));
     return part;
   }
 };

@@ -113,6 +113,7 @@ std::string PageWording::Part(const std::string& name) const {
 
 std::string PageWording::AlarmSentence(Alarm alarm, bool see_all) const {
   if (alarm.Has(trait::kIncident)) return IncidentSentence(alarm, see_all, *this);
+  alarm = WithoutFileNames(std::move(alarm));
   const int64_t since_us = std::exchange(alarm.since_us, 0);
   const std::string source = std::exchange(alarm.source, {});
   LeaveOutProgramMessages(&alarm);

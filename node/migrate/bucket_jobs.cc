@@ -35,10 +35,7 @@ Result<StoppedHub> OpenStoppedHub(const BucketJob& job) {
     return Status(Code::kInvalid, Msg("the configuration names no bucket"),
                   Msg("write endpoint, bucket, access_key and secret_key_file into [blobs]"));
   }
-  if (const std::string mount = MissingMount(job.data); !mount.empty()) {
-    return Status(Code::kPrecondition, Msg("the disk of {} is not mounted", {job.data}),
-                  Msg("mount {}", {mount}));
-  }
+  RETURN_IF_ERROR(CheckMounted(job.data));
   StoppedHub hub;
   ASSIGN_OR_RETURN(hub.bucket, OpenBucket(job.bucket));
   RETURN_IF_ERROR(BecomeOwnerOf(job.data));
@@ -54,7 +51,7 @@ Status FetchPack(ObjectStore* bucket, const std::string& key, const std::filesys
   std::filesystem::create_directories(file.parent_path(), error);
   if (error) return FileError(Msg("create {}", {file.parent_path().string()}), error);
   RETURN_IF_ERROR(SyncParentDirectory(file.parent_path()));
-  return WriteFile(file, bytes, kPrivateFile);
+  return WriteFile(file, bytes);
 }
 
 // A folder is called after the node that has made it. To shut out an earlier server of this node is

@@ -273,10 +273,7 @@ Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLo
 }  // namespace
 
 Status RestoreFromCopy(const RestoreJob& job) {
-  if (const std::string mount = MissingMount(job.data); !mount.empty()) {
-    return {Code::kPrecondition, Msg("the disk of {} is not mounted", {job.data}),
-            Msg("mount {}", {mount})};
-  }
+  RETURN_IF_ERROR(CheckMounted(job.data));
   RaiseDescriptorLimit();  // the copy of a hub has two files for each log
   ASSIGN_OR_RETURN(const std::vector<std::string> names, LogsOfCopy(job.from));
   std::vector<CopiedLog> logs;

@@ -29,7 +29,7 @@ Status FillNewFile(int fd, const std::string& path, std::string_view bytes, cons
       ::fchown(fd, how.owner->user, how.owner->group) != 0) {
     return SystemError(Msg("set the owner of {}", {path}));
   }
-  if (how.mode && (*how.mode & ~facts.st_mode) != 0 && ::fchmod(fd, *how.mode) != 0) {
+  if ((how.mode & ~facts.st_mode) != 0 && ::fchmod(fd, how.mode) != 0) {
     return SystemError(Msg("set the mode of {}", {path}));
   }
   RETURN_IF_ERROR(WriteAt(fd, path, 0, bytes));
@@ -158,8 +158,7 @@ Result<NewFile> LikeFile(const std::string& path) {
 Status WriteFile(const std::string& path, std::string_view bytes, const NewFile& how) {
   const std::filesystem::path dir = std::filesystem::path(path).parent_path();
   const std::string unfinished = dir / (kUnfinishedPrefix + ToHex(RandomBytes(8)));
-  const Fd file(
-      ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, how.mode.value_or(0666)));
+  const Fd file(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, how.mode));
   if (!file.ok()) return SystemError(Msg("create {}", {path}));
   Status written = FillNewFile(file.get(), path, bytes, how);
   if (written.ok() && how.must_be_new) {

@@ -41,12 +41,11 @@ std::string ContentOrNothing(const std::string& path);
 std::string FirstLineOf(const std::string& path);
 
 struct NewFile {
-  std::optional<unsigned> mode = {};     // whatever the umask is; unset: 0666 without the umask
+  unsigned mode = 0600;                  // whatever the umask is
   std::optional<SystemUser> owner = {};  // unset: the user of this process
   bool must_be_new = false;              // true: kExists if something has this name, even a link
   bool durable = true;  // false: a power cut may leave the old file, or an empty one
 };
-inline constexpr NewFile kPrivateFile{.mode = 0600};
 // The mode and the owner of the file that is there.
 Result<NewFile> LikeFile(const std::string& path);
 

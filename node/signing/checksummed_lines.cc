@@ -71,7 +71,7 @@ Status AppendChecksummedLines(const std::string& path, std::string_view lines) {
 
 Status ReplaceChecksummedLines(const std::string& path, std::string_view lines) {
   RETURN_IF_ERROR(MakeFolderOf(path));
-  return WriteFile(path, lines, kPrivateFile);
+  return WriteFile(path, lines);
 }
 
 Result<size_t> ChecksummedMap::Load() {

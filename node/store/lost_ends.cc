@@ -104,7 +104,7 @@ Status LostEnds::Save(Ends ends) {
          << end.settled << '\n';
   }
   text << "end\n";
-  RETURN_IF_ERROR(WriteFile(dir_ + kLostEndsFile, text.str(), kPrivateFile));
+  RETURN_IF_ERROR(WriteFile(dir_ + kLostEndsFile, text.str()));
   ends_ = std::move(ends);
   return {};
 }

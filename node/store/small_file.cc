@@ -14,7 +14,7 @@ std::string SealOf(std::string_view text) { return ToHex(Sha256({text})) + "\n";
 }  // namespace
 
 Status SaveSmallFile(const std::string& path, const std::string& text) {
-  return WriteFile(path, text + SealOf(text), kPrivateFile);
+  return WriteFile(path, text + SealOf(text));
 }
 
 Result<std::string> LoadSmallFile(const std::string& path) {

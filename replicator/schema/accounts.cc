@@ -186,7 +186,7 @@ std::string EncodePageSettings(const PageSettings& settings) {
                       {"schedules", settings.schedules},
                       {"stages", settings.stages},
                       {"zone", settings.zone},
-                      {"hide_names", settings.hide_names}});
+                      {"hide_names", true}});  // a site on 0.9.0 reads it
 }
 
 Result<PageSettings> DecodePageSettings(std::string_view payload) {
@@ -198,7 +198,6 @@ Result<PageSettings> DecodePageSettings(std::string_view payload) {
     settings.schedules = json.value("schedules", settings.schedules);
     settings.stages = json.value("stages", settings.stages);
     settings.zone = json.value("zone", settings.zone);
-    settings.hide_names = json.value("hide_names", settings.hide_names);
   };
   RETURN_IF_ERROR(ReadPagePayload(payload, Msg::Plain(kPageSettingsItem), read));
   RETURN_IF_ERROR(ValidatePageSettings(settings).Prepend(Msg::Plain(kPageSettingsItem)));

@@ -76,7 +76,6 @@ struct PageSettings {
   // "SCHEMA.TABLE:COLUMN": the names of the stages, by their keys. May be empty.
   std::string stages = "public.tahapan:thp_name";
   std::string zone = {};  // of times that name none: "WIB", "WITA", "WIT", "UTC"; empty: the node's
-  bool hide_names = false;  // of files, because they give bidders away
   bool operator==(const PageSettings&) const = default;
 };
 // kInvalid names the value that is wrong.

@@ -181,7 +181,7 @@ class GuideTest(OfficeTest):
 
     def give_the_page(self):
         for pattern in ("kembarctl page set --office *", "kembarctl account add *", "kembarctl account remove *",
-                        "kembarctl report *", "kembarctl page set --file-names *"):
+                        "kembarctl report *"):
             self.type("tebo", printed(INSTALL, pattern))
 
     def week_month_year(self):

@@ -155,7 +155,6 @@ class AlarmJudge {
       Raise(Condition::kRevocationUnreadable, {facts_.revocation_mistake});
     }
     if (!facts_.config_mistake.empty()) Raise(Condition::kConfigMistaken, {facts_.config_mistake});
-    if (!facts_.not_mounted.empty()) Raise(Condition::kDiskNotMounted, {facts_.not_mounted});
     if (facts_.stopping) Raise(Condition::kStopping);
     if (facts_.no_connections) {
       Raise(Condition::kNoConnections).cause =
@@ -255,7 +254,7 @@ class AlarmJudge {
       RaiseForSubjects(Condition::kFilesUnassigned, log.packages->unassigned.get());
       RaiseForSubjects(Condition::kFilesMissing, log.packages->loose_lacks.get());
     }
-    if (!log.began_empty.empty() && facts_.not_mounted.empty()) {
+    if (!log.began_empty.empty()) {
       RaiseUntilAcknowledged(log, Condition::kBeganEmpty, log.began_empty, facts_.node_uuid);
     }
     RaiseAll(DamageAlarms(facts_, log));

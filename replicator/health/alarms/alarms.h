@@ -156,7 +156,6 @@ struct NodeFacts {
   std::string revocation_mistake;     // in the file of CA certificates; empty: none
   std::string config_mistake;         // the same for the configuration
   std::string page_fault;             // why the committee cannot use its page; empty: it can
-  std::string not_mounted;            // the mount point of the data directory, if it is bare
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
   uint64_t space_needed_bytes = 0;  // with less, documents are refused

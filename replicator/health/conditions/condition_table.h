@@ -32,6 +32,10 @@ struct Row {
     info.other_sentence = sentence;
     return *this;
   }
+  constexpr Row& SaysInPublic(MsgPattern sentence) {
+    info.public_sentence = sentence;
+    return *this;
+  }
   constexpr Row& Means(MsgPattern meaning) {
     info.meaning = meaning;
     return *this;

@@ -13,6 +13,7 @@
 #include "replicator/base/time.h"
 #include "replicator/health/conditions/condition_table.h"
 #include "replicator/health/conditions/gaps.h"
+#include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/released_phrases.h"
 
@@ -101,6 +102,15 @@ bool IsNote(const Alarm& alarm) {
   return InfoOf(alarm.condition).demand == Demand::kNothing || !alarm.accepted_by.empty();
 }
 
+Alarm WithoutFileNames(Alarm alarm) {
+  alarm.without_files = true;
+  const std::string_view sentence = InfoOf(alarm.condition).public_sentence.english;
+  if (sentence.empty()) return alarm;
+  alarm.values.resize(PlacesIn(sentence));
+  for (std::string& subject : alarm.subjects) subject = SubjectOfLack("", IdOfName(subject));
+  return alarm;
+}
+
 const std::string& Alarm::Get(Field field) const {
   static const std::string kNone;
   const auto& fields = InfoOf(condition).fields;
@@ -172,9 +182,11 @@ Msg AlarmMsg(const Alarm& alarm) {
   const ConditionInfo& info = InfoOf(alarm.condition);
   const Cause cause = IsBacklog(alarm.cause) ? Cause::kBacklog : alarm.cause;
   const bool is_other = cause != Cause::kNone && cause == info.other_cause;
-  Msg text(Msg::Kind::kPattern,
-           std::string((is_other ? info.other_sentence : info.sentence).english),
-           std::move(values));
+  const bool is_public = alarm.without_files && !info.public_sentence.english.empty();
+  const MsgPattern& sentence = is_public  ? info.public_sentence
+                               : is_other ? info.other_sentence
+                                          : info.sentence;
+  Msg text(Msg::Kind::kPattern, std::string(sentence.english), std::move(values));
   if (!alarm.source.empty()) text = Msg::Plain(alarm.source) + ": " + text;
   return alarm.since_us == 0
              ? text
@@ -186,7 +198,8 @@ Msg SentenceWithoutValues(const ConditionInfo& info) {
           std::vector<Msg>(info.fields.size(), Msg::Plain("…"))};
 }
 
-std::string AlarmLines(const Alarm& alarm) {
+std::string AlarmLines(const Alarm& raised) {
+  const Alarm alarm = WithoutFileNames(raised);
   const ConditionInfo& info = InfoOf(alarm.condition);
   if (IsNote(alarm)) return "note: " + PlainLine(NoteMsg(alarm).English()) + "\n";
   return std::string(SeverityName(info.severity)) + ": " + PlainLine(AlarmText(alarm)) +

@@ -46,7 +46,6 @@ enum class Condition : uint8_t {
   kNoConnections,
   kNoThreads,
   kLinkRefused,
-  kDiskNotMounted,
   kBeganEmpty,      // about a log
   kVersionsDiffer,  // kembarctl raises it too
   kClocksFarApart,
@@ -258,6 +257,8 @@ struct ConditionInfo {
   // With the same values, for an alarm with this cause. Each backlog counts as kBacklog.
   Cause other_cause = {};
   MsgPattern other_sentence = {};
+  // If the values may name files: the sentence for WithoutFileNames. It takes the first values.
+  MsgPattern public_sentence = {};
   MsgPattern meaning = {};  // for the office's data, in full sentences without values
   Traits traits = 0;
   Demand demand = Demand::kAct;
@@ -298,6 +299,7 @@ struct Alarm {
   std::vector<std::string> only_logs = {};  // the logs in whose verdicts it counts
   std::vector<std::string> tables = {};     // of an incident: those that have lost much
   Cause cause = {};                         // as whoever raises it knows it
+  bool without_files = false;               // see WithoutFileNames
 
   // The first value of this kind; empty: it has none.
   const std::string& Get(Field field) const;
@@ -307,6 +309,9 @@ struct Alarm {
 // Whether the alarm counts in the verdict of this log.
 bool CountsFor(const Alarm& alarm, const std::string& log);
 bool IsNote(const Alarm& alarm);
+// For pages, mail and everything else but kembarctl, because a file's name can give a bidder away.
+// Neither its sentence nor its steps name a file, and its subjects only tell the files apart.
+Alarm WithoutFileNames(Alarm alarm);
 // The capture that it is about; empty: none.
 std::string CaptureOf(const Alarm& alarm);
 // For an alarm of another program. One of an older release names no cause, so its text is read.
@@ -336,8 +341,8 @@ inline std::string AlarmText(const Alarm& alarm, Language language) {
 // The sentence with "…" in the place of each value.
 Msg SentenceWithoutValues(const ConditionInfo& info);
 // For /healthz: one line with the severity and the sentence, and one with the advice. A note has
-// one line.
-std::string AlarmLines(const Alarm& alarm);
+// one line. They name no file.
+std::string AlarmLines(const Alarm& raised);
 
 // Encodes a capture's alarms for the log (item "trouble/SOURCE") as a JSON list of
 // {"id","values","since"}, with "subjects" if there are any. The agent appends it, and the nodes of

@@ -63,6 +63,7 @@ constexpr Row kCaptureRows[] = {
     Row(kFilesNotRecorded, "files-not-recorded", kCritical, Layer::kCapture)
         .Says(MsgPattern("{} {file or directory|files or directories} of {} cannot be recorded"),
               {Field::kNumber, Field::kExamples})
+        .SaysInPublic(MsgPattern("{} {file or directory|files or directories} cannot be recorded"))
         .Means(kMeaningOfFilesNotRecorded)
         .Is(trait::kHasCauses)
         .Explains({0, {kSourceStale, kCaptureBehind, kCaptureFarBehind}})
@@ -188,6 +189,8 @@ constexpr Row kCaptureRows[] = {
                   "the recovery point is waiting for the file {} of {}, which is being written "
                   "or sent"),
               {Field::kExamples, Field::kName})
+        .SaysInPublic(
+            MsgPattern("the recovery point is waiting for a file that is being written or sent"))
         .Means(
             MsgPattern("One file is not at the other site yet, so the recovery point is stalled. "
                        "Smaller files that came after it are copied meanwhile."))
@@ -221,6 +224,7 @@ constexpr Row kCaptureRows[] = {
                   "the versions of {} take {} a day at each site. In [documents] of agent.toml, "
                   "the line {} excludes them"),
               {Field::kExamples, Field::kExamples, Field::kName})
+        .SaysInPublic(MsgPattern("a few files keep changing, and their versions fill the disks"))
         .Means(MsgPattern(
             "Nothing is lost. But every version of these files is kept, so they fill the disks and "
             "the network link. A log file or a dump does not belong among the uploads."))
@@ -257,7 +261,8 @@ constexpr Row kCaptureRows[] = {
             "second copy only with the next scan."))
         .Acceptable()
         .Step(MsgPattern("raise fs.inotify.max_user_watches"), At::kSite,
-              "sysctl -w fs.inotify.max_user_watches=1048576"),
+              "echo fs.inotify.max_user_watches=1048576 >/etc/sysctl.d/90-kembar.conf && sysctl "
+              "--system"),
     Row(kExcluded, "excluded", kWarning, Layer::kCapture)
         .Says(MsgPattern("the configuration leaves out {}"), {Field::kExamples})
         .Means(
@@ -297,6 +302,7 @@ constexpr Row kCaptureRows[] = {
                    "kembarctl mapping check /etc/kembar/spse-mapping.toml")}),
     Row(kFilesMissing, "files-missing", kWarning, Layer::kCapture)
         .Says(MsgPattern("{} {file is|files are} missing outside the packages"), {Field::kNumber})
+        .SaysInPublic(MsgPattern("{} {file is|files are} missing outside the packages"))
         .Means(MsgPattern(
             "A row of the database names a file that is missing. No package leads to it, so it may "
             "be a vendor's document, or a bid that the mapping misses."))

@@ -329,6 +329,8 @@ constexpr Row kDataRows[] = {
             MsgPattern("the disk of the uploads has failed to store {} {file or directory|files or "
                        "directories}, such as {} ({})"),
             {Field::kNumber, Field::kExamples, Field::kReason})
+        .SaysInPublic(MsgPattern("the disk of the uploads has failed to store {} {file or "
+                                 "directory|files or directories}"))
         .Means(MsgPattern(
             "The agent records these files all the same. But the server of SPSE may have "
             "them only in its memory. After a restart, they may be empty or missing there."))
@@ -344,6 +346,7 @@ constexpr Row kDataRows[] = {
     Row(kUploadDamaged, "upload-damaged", kCritical, Layer::kData)
         .Says(MsgPattern("the disk may have damaged {} {file|files} among the uploads, such as {}"),
               {Field::kNumber, Field::kExamples})
+        .SaysInPublic(MsgPattern("the disk may have damaged {} {file|files} among the uploads"))
         .Means(MsgPattern(
             "The contents of these files have changed on the server of SPSE, although the "
             "agent saw nobody write to them. That disk may be failing. The log keeps the "

@@ -69,15 +69,6 @@ constexpr Row kServerRows[] = {
                           "whether the data is safe."))
         .Is(trait::kUnhealthy)
         .Steps({Do(MsgPattern("check the disk, and read why"), At::kSite, kReadNodeJournal)}),
-    Row(kDiskNotMounted, "disk-not-mounted", kCritical, Layer::kServer, kWrongDirectory)
-        .Says(
-            MsgPattern("the disk {} is not mounted, so this site stores its data on another disk"),
-            {Field::kName})
-        .Means(kMeaningOfDiskNotMounted)
-        .Explains({0, {kStalled, kNoPrimary}})
-        .Steps({Do(MsgPattern("stop the node"), At::kSite, "systemctl stop kembard"),
-                Do(MsgPattern("mount its disk, and start the node"), At::kSite,
-                   "systemctl start kembard")}),
     Row(kBeganEmpty, "began-empty", kWarning, Layer::kServer, kWrongDirectory)
         .Says(MsgPattern(
                   "this site had data before, but found {} empty and fetches everything again"),

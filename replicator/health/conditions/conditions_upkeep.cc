@@ -105,6 +105,7 @@ constexpr Row kUpkeepRows[] = {
                 EndIf(MsgPattern("other monitoring watches that site instead"))}),
     Row(kDrillFailed, "drill-failed", kCritical, Layer::kUpkeep, kDrill)
         .Says(MsgPattern("the last drill could not restore everything: {}"), {Field::kReason})
+        .SaysInPublic(MsgPattern("the last drill could not restore everything"))
         .Means(
             MsgPattern("A trial restore did not bring back everything. A real one would probably "
                        "fail in the same way."))
@@ -124,6 +125,7 @@ constexpr Row kUpkeepRows[] = {
             At::kAny, "kembarctl drill run{log}"),
     Row(kNotReady, "not-ready", kWarning, Layer::kUpkeep)
         .Says(MsgPattern("{} is not ready to take over: {}"), {Field::kSite, Field::kReason})
+        .SaysInPublic(MsgPattern("{} is not ready to take over"))
         .Means(MsgPattern(
             "That site lacks something that it needs to run the office. On a bad day, the "
             "takeover would stop there."))
@@ -229,6 +231,7 @@ constexpr Row kUpkeepRows[] = {
         .Says(MsgPattern(
                   "{} {file|files} of the warm standby {is|are} not as in the log, such as {}"),
               {Field::kNumber, Field::kDetails})
+        .SaysInPublic(MsgPattern("{} {file|files} of the warm standby {is|are} not as in the log"))
         .Means(kMeaningOfStandbySilent)
         .Step(
             MsgPattern("wait, because the site fetches what it lacks; if it lasts, check the data"),

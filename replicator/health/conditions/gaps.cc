@@ -132,7 +132,7 @@ Msg NoteMsg(const Alarm& note, const PackageLabels& labels) {
     text +=
         ": " + SubjectsMsg(note.subjects, labels.empty() ? kNamesInNote : kTitlesInNote, labels);
   }
-  if (note.condition == Condition::kFilesMissing && !note.subjects.empty())
+  if (note.condition == Condition::kFilesMissing && !note.subjects.empty() && !note.without_files)
     text += ": " + Msg::Plain(ShownPath(SubjectsMsg(note.subjects, kNamesInNote).English()));
   if (note.accepted_by.empty()) return text;
   return Msg("{}; accepted by {}: {}", {text, note.accepted_by, note.reason});

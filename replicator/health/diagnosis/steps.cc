@@ -144,7 +144,16 @@ bool NewestIsSpoiled(const SituationFacts& facts) {
 }
 
 void StepContext::Add(const FixedList<StepRow, 7>& rows, std::vector<NextStep>* steps) const {
-  for (const StepRow& row : rows) {
+  std::vector<StepRow> shown(rows.begin(), rows.end());
+  if (alarm.without_files) {
+    std::erase_if(shown, [](const StepRow& row) {
+      return row.command.contains("{file}") || row.command.contains("--path");
+    });
+    if (!InfoOf(alarm.condition).public_sentence.english.empty())
+      shown.insert(shown.begin(),
+                   {{}, MsgPattern("see the details"), At::kSite, "kembarctl status{log}"});
+  }
+  for (const StepRow& row : shown) {
     if (!FactsShow(*this, row.only)) continue;
     StepContext own = *this;
     MsgPattern unknown_site("that site"), unknown_other("this site");

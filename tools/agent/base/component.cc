@@ -7,6 +7,7 @@
 #include <cmath>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <string_view>
 #include <thread>
 #include <utility>
@@ -120,7 +121,7 @@ HttpAnswer AlarmsJsonOf(const std::vector<ComponentReport>& reports) {
   };
   Json page = {{"alarms", Json::array()}, {"notes", Json::array()}};
   for (const ComponentReport& report : reports) {
-    for (const Alarm& alarm : report.alarms) {
+    for (const Alarm& alarm : std::views::transform(report.alarms, WithoutFileNames)) {
       Json one = {
           {"task", report.component},
           {"id", InfoOf(alarm.condition).id},

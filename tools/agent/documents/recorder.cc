@@ -373,7 +373,10 @@ Status Recorder::AppendArrived(const VanishedFiles& vanished, std::vector<ReadFi
 Status Recorder::Defer(const Status& why, Candidates* candidates) {
   const std::string largest = transfers_.Abandon();
   candidates->Defer(largest, MonoNs());
-  return largest.empty() ? why : why.Prepend(Msg::Plain(EncodePath(largest)));
+  // The error becomes an alarm's reason, which must name no file.
+  if (!largest.empty())
+    LogWarning("source={} {} waits: {}", source_, EncodePath(largest), why.ToString());
+  return why;
 }
 
 // If no site reports its free space, another attempt shows it.

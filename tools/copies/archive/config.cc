@@ -84,7 +84,7 @@ Result<ArchiveSetup> ReadSetup(const std::string& file) {
 
 Result<ArchiveKey> MakeKeyFile(const std::string& file) {
   ArchiveKey key(RandomBytes(ArchiveKey::kBytes));
-  const Status stored = WriteFile(file, key.Paper(), {.mode = 0600, .must_be_new = true});
+  const Status stored = WriteFile(file, key.Paper(), {.must_be_new = true});
   if (stored.ok()) return key;
   if (stored.code() != Code::kExists) return stored;
   return Status(Code::kExists, Msg("{} exists already, and a key is never overwritten", {file}),

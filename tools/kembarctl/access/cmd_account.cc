@@ -211,7 +211,6 @@ Result<PageAccounts> RunAccountList(Context* context) { return ListPageAccounts(
 
 struct PageOptions {
   PageSettings given{.tenders = {}, .schedules = {}, .stages = {}};
-  std::string file_names;  // "shown" or "hidden"; empty: as it is
   bool reset = false;
 };
 
@@ -273,7 +272,7 @@ struct PageSetup {
             {"schedules", settings.schedules},
             {"stages", settings.stages},
             {"zone", settings.zone},
-            {"hide_names", settings.hide_names}};
+            {"hide_names", true}};
   }
   std::string Text() const {
     std::string text;
@@ -284,7 +283,6 @@ struct PageSetup {
     for (const std::string& one : settings.schedules) text += SayLine("Schedule: {}", one);
     if (!settings.stages.empty()) text += SayLine("Names of stages: {stages}", settings.stages);
     if (!settings.zone.empty()) text += SayLine("Zone of the schedules: {zone}", settings.zone);
-    if (settings.hide_names) text += SayLine("The page hides the names of files.");
     return text;
   }
 };
@@ -297,7 +295,7 @@ Result<PageSetup> RunPageShow(Context* context) {
 
 Result<PageSetup> RunPageSet(Context* context, const PageOptions& options) {
   const PageSettings& given = options.given;
-  if (given == PageOptions().given && options.file_names.empty() && !options.reset) {
+  if (given == PageOptions().given && !options.reset) {
     return WrongUsage(Msg("say what is to be changed"), Msg("kembarctl page set --help"));
   }
   RETURN_IF_ERROR(ValidatePageSettings(given));
@@ -314,7 +312,6 @@ Result<PageSetup> RunPageSet(Context* context, const PageOptions& options) {
   for (const auto list : {&PageSettings::calls, &PageSettings::tenders, &PageSettings::schedules}) {
     if (!(given.*list).empty()) settings.*list = given.*list;
   }
-  if (!options.file_names.empty()) settings.hide_names = options.file_names == "hidden";
   std::erase(settings.calls, "");
   RETURN_IF_ERROR(
       context->handle.Put(kNoPackage, kPageSettingsItem, EncodePageSettings(settings)).status());
@@ -395,10 +392,6 @@ void AddAccountCommands(CommandLine* line) {
       .Option("--stages", &p->given.stages, Msg("SCHEMA.TABLE:COLUMN with the names of the stages"))
       .Option("--zone", &p->given.zone,
               Msg("WIB, WITA, WIT or UTC, for times of schedules without one"))
-      .Option(
-          "--file-names", &p->file_names,
-          Msg("hidden: the page numbers the documents, because their names can give bidders away"),
-          {.choices = {"shown", "hidden"}})
       .Option("--reset", &p->reset,
               Msg("Begin with the usual settings, and not with the present ones"));
 }

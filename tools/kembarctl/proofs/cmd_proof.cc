@@ -152,7 +152,7 @@ Result<WrittenProof> RunProve(Context* context, const ProveOptions& options) {
   ASSIGN_OR_RETURN(proof::ProofFile file,
                    proof::ParseProof(note.text).Prepend(Msg("the node's answer")));
   // It has the package's rows, and these may be secret.
-  RETURN_IF_ERROR(WriteFile(options.to, bytes, kPrivateFile));
+  RETURN_IF_ERROR(WriteFile(options.to, bytes));
   return WrittenProof{context->handle.log(), options.to,      note.signatures.front().name,
                       bytes.size(),          Sha256({bytes}), std::move(file)};
 }

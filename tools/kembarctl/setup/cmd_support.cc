@@ -167,7 +167,7 @@ Result<SupportFile> RunSupport(Context* context, const SupportOptions& options) 
       add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
   }
 
-  RETURN_IF_ERROR(WriteFile(options.to, text, {.mode = 0600, .must_be_new = true}));
+  RETURN_IF_ERROR(WriteFile(options.to, text, {.must_be_new = true}));
   return SupportFile{options.to, text.size(), unread};
 }
 

@@ -178,9 +178,7 @@ Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journa
   const auto first = std::ranges::find(journal.refused, false, &restore::RefusedPart::not_valid);
   json["left_out"] = first == journal.refused.end() ? "" : first->What() + ": " + first->reason;
   json["finished"] = journal.progress.phase == TakeoverPhase::kFinished;
-  // The reason of a refusal may quote a row.
-  return WriteFile(JournalPath(config_dir), common::Dump(json) + "\n",
-                   journal.refused.empty() ? NewFile() : kPrivateFile);
+  return WriteFile(JournalPath(config_dir), common::Dump(json) + "\n");
 }
 
 std::map<std::string, std::string> StepResults(const TakeoverJournal& journal) {

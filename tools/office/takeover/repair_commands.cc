@@ -96,7 +96,7 @@ Status WriteRepairs(const RepairCommands& found, const std::string& config_dir) 
     std::ranges::replace(comment, '\n', ' ');  // it has names from the log
     script += "# " + comment + "\n" + command + "\n";
   }
-  return WriteFile(RepairsPath(config_dir), script, kPrivateFile);
+  return WriteFile(RepairsPath(config_dir), script);
 }
 
 std::string RunRepairsCommand(const std::string& config_dir) {

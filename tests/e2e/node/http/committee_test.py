@@ -114,17 +114,18 @@ class CommitteeTest(ClusterTest):
                          self.path("notepad", (PASSWORD + " \r\n").encode("utf-16")))
         self.cluster.ctl("page", "set", "--office", "LPSE Kabupaten Tebo")
         siti, head = self.visit(self.jambi, "siti"), self.visit(self.jambi, "kepala")
-        for words in ("Obat Rahasia", "Resep Dokter.pdf", "2" * 64):
+        for words in ("Obat Rahasia", "2" * 64):
             self.assertIn(words, pages(head))
         self.assertNotRegex(pages(siti), "(?i)Obat Rahasia|987,654|resep|2{64}")
-        self.assertRegex(pages(siti), "(?s)maju-jaya.rhs.*A file of another work unit")
+        self.assertRegex(pages(siti), "(?s)Document 1.*A file of another work unit")
 
-        self.assertTrue(self.cluster.ctl_json("page", "set", "--file-names", "hidden")["hide_names"])
-        self.cluster.wait_level()
+        stored = next(one for one in self.cluster.records() if one["item"] == "page/settings")
+        self.assertTrue(json.loads(stored["payload"])["hide_names"], "a site on 0.9.0 reads it")
         for visitor in (siti, head):
             self.assertNotRegex(pages(visitor), "(?i)maju|resep|public.peserta")
             self.assertIn("Document 1", pages(visitor))
-        self.assertNotIn("maju", self.tebo.get("/package?package=paket/1")[1])
+        for path in ("/", "/package?package=paket/1", "/report?package=paket/1"):
+            self.assertNotRegex(self.tebo.get(path)[1], "maju|Jembatan")
         self.assertIn("maju-jaya.rhs", self.cluster.ctl("report", "paket/1").out)
 
         self.assertIn("LPSE Kabupaten Tebo", Visitor(self.jambi).read("/"))

@@ -41,7 +41,6 @@ class History(PgTest):
         said = cluster.ctl("restore", "package", "paket/2", "--dsn", tebo.server.dsn(DATABASE), "--dir", tebo.dir).out
         office.type_all(line for line in said.splitlines() if line.startswith("  kembarctl restore documents"))
         self.assertEqual(read(f"{tebo.dir}/2.doc"), b"bid 2")
-        cluster.ctl("page", "set", "--file-names", "hidden")
         self.assertNotIn("2.doc", cluster["tebo"].get("/package?package=paket/2")[1])
 
         # The slot is lost, so a migration and a real change come in one copy.

@@ -136,7 +136,6 @@ class RushTest(PgTest):
 
         package = self.visit("rsud", "/package?package=paket/2&lang=en")
         self.assertIn("The takeover restored all data of this package up to", package)
-        self.cluster.ctl("page", "set", "--file-names", "hidden")
         for path in ("/?lang=en", "/report?lang=en", "/package?package=paket/1&lang=en"):
             self.assertRegex(self.visit("kepala", path), LISTED_WITHOUT_NAME)
             self.assertNotIn("besar.rhs", self.visit("kepala", path))

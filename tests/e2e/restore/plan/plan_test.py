@@ -117,6 +117,11 @@ class OnePlan(PgTest):
         wait_for("both files to be named", lambda: any(
             one["id"] == "upload-damaged" and "2.doc, 4.doc" in one["text"] for one in cluster.status()["alarms"]), 60)
 
+        for page in (cluster["tebo"].get("/?lang=en"), cluster["jambi"].get("/healthz"),
+                     office.files_agent.get("/healthz"), office.files_agent.get("/alarms")):
+            self.assertIn("damaged 2 files", page[1])
+            self.assertNotRegex(page[1], r"\d\.doc|--path")
+
         tebo.sql("DELETE FROM penawaran WHERE id = 2")
         wait_no_difference(cluster.try_ctl, *tebo.rows_to_compare())
         os.remove(f"{tebo.dir}/2.doc")

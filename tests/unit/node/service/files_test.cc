@@ -49,7 +49,7 @@ TEST_F(WholeFiles, TheModeDependsNeitherOnTheUmaskNorOnTheOldFile) {
   EXPECT_OK(WriteFile(In("a"), "", {.mode = 0644}));
   ::umask(mask);
   EXPECT_EQ(LikeFile(In("a"))->mode, 0644u);
-  EXPECT_OK(WriteFile(In("a"), "", kPrivateFile));
+  EXPECT_OK(WriteFile(In("a"), ""));
   EXPECT_EQ(LikeFile(In("a"))->mode, 0600u);
 }
 

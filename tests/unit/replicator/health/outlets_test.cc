@@ -124,7 +124,6 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kNoThreads, [](auto* node, auto*) { node->no_threads = true; }},
       {Condition::kLinkRefused,
        [](auto* node, auto*) { node->refused_links["jambi"] = "an old directory came back"; }},
-      {Condition::kDiskNotMounted, [](auto* node, auto*) { node->not_mounted = "/srv"; }},
       {Condition::kBeganEmpty, [](auto* node, auto*) { node->logs[kLogId].began_empty = "/srv"; }},
       {Condition::kWriterRefused, RefuseWriter(Condition::kWriterRefused)},
       {Condition::kWriterReplaced, RefuseWriter(Condition::kWriterReplaced)},

@@ -69,8 +69,7 @@ TEST(Accounts, ComeFromPeopleOnly) {
 TEST(PageSettings, KeepTheUsualValuesAndRefuseWrongOnes) {
   EXPECT_EQ(*DecodePageSettings(R"({"office":"LPSE Tebo","later":1})"),
             PageSettings{.office = "LPSE Tebo"});
-  const PageSettings own{
-      .calls = {"Budi 0744"}, .tenders = {}, .stages = "", .zone = "WIT", .hide_names = true};
+  const PageSettings own{.calls = {"Budi 0744"}, .tenders = {}, .stages = "", .zone = "WIT"};
   EXPECT_EQ(*DecodePageSettings(EncodePageSettings(own)), own);
   for (const char* odd : {"7", R"({"zone":"+07"})", R"({"schedules":["a.b:c"]})",
                           R"({"stages":"a.b"})", R"({"tenders":["a"]})", R"({"office":"a\nb"})"}) {
