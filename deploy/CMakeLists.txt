@@ -100,5 +100,6 @@ kembar_install_examples(tools config/thresholds.toml monitoring/alerts.yml monit
 
 install(DIRECTORY ${KEMBAR_RUNTIME} DESTINATION lib COMPONENT runtime)
 
+install(PROGRAMS declare_hub.sh DESTINATION libexec/kembar COMPONENT node)
 install(PROGRAMS setup.sh DESTINATION bin RENAME kembar-setup COMPONENT setup)
 install(FILES ../LICENSE DESTINATION share/licenses/kembar COMPONENT setup)

@@ -111,9 +111,10 @@ own_key_ids() {
   done < <(own_cas) | sort -u
 }
 
-# Adds `names` to the draft. Releases up to 0.7.0 know only serial numbers, so those of the files here are added too.
+# Adds `names` to the draft. Sets `recorded` to those of which this site has a certificate.
 draft_revocations() {  # not empty if the command came from another site, whose CA it must cover
   local name file id issuers=''
+  recorded=''
   [ -n "$1" ] || issuers=$(own_key_ids)
   for name in "${names[@]}"; do
     if [ -n "$only_issuer" ]; then
@@ -128,8 +129,7 @@ draft_revocations() {  # not empty if the command came from another site, whose 
     name=$(uri_of "$file") && [[ " ${names[*],,} " == *" ${name,,} "* ]] || continue
     [[ ! $(issue_time_of "$file") > $(utc_time now) ]] ||
       fail "$file was issued in the future (hint: correct the clock; or revoke that file, and delete it)"
-    ! is_revoked "$file" "$work/next" || grep -qi "$(serial_of "$file")" "$work/next" ||
-      draft_line "revoked $name $(serial_of "$file") # also-by-name"
+    recorded+=" ${name,,} "
   done
 }
 
@@ -188,7 +188,7 @@ describe_name() {  # URI
     echo "    A new certificate of this name works here again, as after that institution's yearly renewal."
     echo "    To refuse the name for good, begin ${rights_file:-the access.toml of the node} with these lines:"
     printf '      %s\n' '[[caller]]' "who = \"$1\"" 'may = []'
-  elif ! grep -qiF "revoked $1 " "$work/next"; then
+  elif [[ $recorded != *" ${1,,} "* ]]; then
     people=$(find . -maxdepth 1 -name 'person-*.crt' | sed 's|^./person-||; s|.crt$||' | sort | paste -sd ' ')
     echo "    This site has no record of that name, so check the spelling. Its people are: ${people:-none}"
   elif grep -qF "$1 issued-until $issued_until issuer" "$work/next" &&

@@ -23,7 +23,7 @@ packages_of() {  # sets...
           librocksdb-dev libssl-dev libzstd-dev libspdlog-dev libfmt-dev libcli11-dev \
           libtomlplusplus-dev nlohmann-json3-dev prometheus-cpp-dev libsystemd-dev \
           libzip-dev libexpat1-dev libcurl4-openssl-dev libmicrohttpd-dev libmd4c-dev libmd4c-html0-dev \
-          libgoogle-perftools-dev libpq-dev "postgresql-client$postgres" libgtest-dev libgmock-dev
+          libunistring-dev libgoogle-perftools-dev libpq-dev "postgresql-client$postgres" libgtest-dev libgmock-dev
         [ "$(uname -m)" != x86_64 ] || echo libipsec-mb-dev ;;
       # deploy/quickstart.sh. clang is the compiler of the unoptimised builds.
       clang) packages_of build; echo clang-22 ;;

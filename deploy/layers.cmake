@@ -87,11 +87,12 @@ kembar_layer(node/view view USES ${floor} engine chunks content)
 kembar_layer(node/watch watch USES ${floor} config engine view)
 kembar_layer(node/signing signing USES ${floor} store engine)
 kembar_layer(node/erasure erasure USES ${floor} engine chunks content signing)
-kembar_layer(node/migrate migrate USES ${records} replicator/core service copy objects store chunks repair signing)
+kembar_layer(node/migrate migrate USES ${records} replicator/core service store chunks)
+kembar_layer(node/offline migrate USES ${records} replicator/core service copy objects store chunks repair signing migrate)
 kembar_layer(node/rpc rpc USES ${floor} ${wire} config engine content repair view signing erasure)
 kembar_layer(node/http http USES ${floor} config engine chunks content view watch)
 kembar_layer(node node USES ${floor} ${wire} objects config store engine chunks content repair view watch signing
-  erasure migrate rpc http)
+  erasure migrate offline rpc http)
 
 # The tools. Only kembarctl uses the terminal, so no other library prints.
 set(tool ${records} replicator/text node/service)
@@ -156,7 +157,7 @@ foreach(subject /server /rows /reconcile /stream /jobs "")
   list(APPEND capture agent/postgres${subject})
 endforeach()
 kembar_layer(tools/agent agent_core USES ${client} common/files common/postgres common/target restore/rows restore/warm
-  agent/base agent/documents agent/postgres/server agent/postgres)
+  common/settings agent/base agent/documents agent/postgres/server agent/postgres)
 
 kembar_layer(tools/notify notify USES ${client} node/transfer common/history common/settings common/status
   common/target)

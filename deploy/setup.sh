@@ -160,6 +160,7 @@ if [ $# -gt 0 ]; then
 fi
 make_user
 make_links
+"$prefix/libexec/kembar/declare_hub.sh"
 # tar gives the programs no label of SELinux, or that of the folder in which they were unpacked.
 ! has restorecon || restorecon -R "$prefix"/bin || echo "warning: the labels of SELinux were not set" >&2
 if has systemctl; then install_units kembar; else echo "This system has no systemd, so no service was installed."; fi

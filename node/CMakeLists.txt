@@ -4,8 +4,9 @@ kembar_layers_in(layers node node/connection node/rpc)
 kembar_libraries(${layers} PCH kembar_pch EXCEPT node/service/daemon.cc)  # that file needs gRPC: see below
 
 target_link_libraries(kembar_service PUBLIC Threads::Threads prometheus-cpp::core fmt::fmt)
+pkg_check_modules(MHD REQUIRED IMPORTED_TARGET libmicrohttpd)
 target_link_libraries(kembar_service PRIVATE tomlplusplus::tomlplusplus spdlog::spdlog
-  OpenSSL::Crypto PkgConfig::ZSTD)
+  OpenSSL::Crypto PkgConfig::ZSTD PkgConfig::MHD)
 # Whoever only reads a configuration is not linked with an HTTP server.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   set_target_properties(kembar_service PROPERTIES UNITY_BUILD OFF)
@@ -18,7 +19,7 @@ target_compile_definitions(kembar_engine PRIVATE $<$<CONFIG:Debug>:KEMBAR_CHECK_
 target_link_libraries(kembar_chunks PRIVATE RocksDB::rocksdb-shared)
 target_link_libraries(kembar_migrate PUBLIC RocksDB::rocksdb-shared)
 target_link_libraries(kembar_migrate PRIVATE nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
-pkg_check_modules(PAGES REQUIRED IMPORTED_TARGET libmicrohttpd md4c-html)
+pkg_check_modules(PAGES REQUIRED IMPORTED_TARGET md4c-html)
 target_link_libraries(kembar_http PRIVATE PkgConfig::PAGES OpenSSL::Crypto)
 # `/guide` and `/runbook` show these pages wherever the node runs (http/manual.h).
 file(GLOB numbered CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/docs/guide/[0-9]*.md)

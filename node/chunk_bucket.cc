@@ -21,21 +21,9 @@ namespace {
 // The node tries again by itself, so a request gives up early, and the alarm comes soon.
 constexpr BucketOptions kNodeRequests{
     .connect_ms = 5'000, .stall_ms = 30'000, .attempts = 2, .first_pause_ms = 250};
-constexpr size_t kOldChunksStepBytes = size_t{4} << 20;
 
 PackSpaceLimits PackSpaceLimitsOf(const BlobsConfig& config) {
   return {config.local_room_bytes, config.upload_after_s * 1'000};
-}
-
-uint64_t BlobFileBytes(const std::string& dir) {
-  uint64_t bytes = 0;
-  std::error_code error, gone;
-  for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end;
-       it.increment(error)) {
-    const uint64_t size = it->path().extension() == ".blob" ? it->file_size(gone) : 0;
-    if (size != static_cast<uintmax_t>(-1)) bytes += size;
-  }
-  return bytes;
 }
 
 // Sets `*packs` if the store has a bucket. `patient`: it is for a command, which waits for the
@@ -95,10 +83,8 @@ Status CheckNoFolderWaits(const NodeConfig& config, ObjectStore* bucket) {
 
 Result<std::unique_ptr<BlobStore>> ChunkBucket::Open(const NodeConfig& config,
                                                      BlobStoreOptions options) {
-  dir_ = options.dir;
   ASSIGN_OR_RETURN(auto blobs,
                    OpenChunksOf(config, std::move(options), /*patient=*/false, &packs_));
-  blobs_ = blobs.get();
   return blobs;
 }
 
@@ -111,33 +97,8 @@ Result<std::unique_ptr<BlobStore>> ChunkBucket::OpenForCommand(const NodeConfig&
   return blobs;
 }
 
-void ChunkBucket::Start() {
-  if (packs_ == nullptr) return;
-  old_bytes_ = BlobFileBytes(dir_);
-  mover_.emplace("kembar-move").Run([this] { MoveOldChunks(); });
-}
-
 void ChunkBucket::Stop() {
   if (packs_ != nullptr) packs_->Stop();
-  if (mover_) mover_->Stop();
-}
-
-// New documents come first, so this waits while the bucket has packs to take.
-void ChunkBucket::MoveOldChunks() {
-  std::chrono::milliseconds pause{50};
-  if (packs_->IsAhead()) {
-    const Result<uint64_t> moved = blobs_->MoveOldChunks(kOldChunksStepBytes);
-    if (moved.ok() && *moved == 0) {
-      old_bytes_ = 0;
-      return;
-    }
-    pause = std::chrono::milliseconds(moved.ok() ? 0 : 5'000);
-    if (const std::string error = moved.status().ToString();
-        !moved.ok() && std::exchange(logged_, error) != error) {
-      LogWarning("old_chunks_not_moved error=\"{}\"", error);
-    }
-  }
-  mover_->After(pause, [this] { MoveOldChunks(); });
 }
 
 void ChunkBucket::Reload(const BlobsConfig& config) {
@@ -146,9 +107,7 @@ void ChunkBucket::Reload(const BlobsConfig& config) {
 
 std::optional<BucketFacts> ChunkBucket::Facts() const {
   if (packs_ == nullptr) return std::nullopt;
-  BucketFacts facts = packs_->Facts();
-  facts.old_bytes = old_bytes_;
-  return facts;
+  return packs_->Facts();
 }
 
 ChunkBucket::Refused ChunkBucket::AddRefused(Refused refused, const Engine& engine) const {

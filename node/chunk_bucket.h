@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // chunk_bucket.h — implements the section [blobs]: it connects a node's chunk store to its S3
-// bucket, and moves the chunks of old blob files there. With store = "disk" it does nothing.
+// bucket. With store = "disk" it does nothing.
 //
 // Thread-safety: Open, Start and Stop by one thread; the other methods from any thread.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -29,7 +28,6 @@ class ChunkBucket {
   Result<std::unique_ptr<BlobStore>> Open(const NodeConfig& config, BlobStoreOptions options);
   // The same for a command that ends. Its writes wait as long as the bucket frees space for them.
   static Result<std::unique_ptr<BlobStore>> OpenForCommand(const NodeConfig& config);
-  void Start();  // begins to move old chunks
   // Ends all requests, so that no thread of the node waits for the bucket.
   void Stop();
 
@@ -41,14 +39,7 @@ class ChunkBucket {
   Refused AddRefused(Refused refused, const Engine& engine) const;
 
  private:
-  void MoveOldChunks();
-
-  std::string dir_;
-  BlobStore* blobs_ = nullptr;
-  BucketPacks* packs_ = nullptr;  // `blobs_` owns it; null: there is no bucket
-  std::atomic<uint64_t> old_bytes_ = 0;
-  std::string logged_;  // the last error of MoveOldChunks
-  std::optional<EventLoop> mover_;
+  BucketPacks* packs_ = nullptr;  // the store owns it; null: there is no bucket
 };
 
 // What `kembard --check` says about [blobs]. It leaves the bucket as it was.

@@ -6,11 +6,11 @@
 
 #include "node/chunk_bucket.h"
 #include "node/chunks/bucket_claim.h"
-#include "node/migrate/bucket_jobs.h"
-#include "node/migrate/from_copy.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/owner.h"
 #include "node/node.h"
+#include "node/offline/bucket_jobs.h"
+#include "node/offline/from_copy.h"
 #include "node/service/language.h"
 #include "replicator/text/catalog.h"
 
@@ -43,31 +43,25 @@ Result<NodeConfig> LoadConfigOfOwner(const std::string& file) {
   return config;
 }
 
-migrate::BucketJob BucketJobOf(const NodeConfig& config) {
+offline::BucketJob BucketJobOf(const NodeConfig& config) {
   return {config.data, config.name, config.blobs.bucket, kBlobReserves * config.disk_reserve_bytes,
           PrintLine};
 }
 
 Status TakeBucketOf(const std::string& file, const std::string& folder) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
-  return migrate::TakeBucket(BucketJobOf(config), folder);
+  return offline::TakeBucket(BucketJobOf(config), folder);
 }
 
 Status LeaveBucketOf(const std::string& file, const std::string& /*value*/) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
-  return migrate::LeaveBucket(BucketJobOf(config));
-}
-
-Status MigrateBackDirectoryOf(const std::string& file, const std::string& /*value*/) {
-  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
-  RETURN_IF_ERROR(CheckNoBucket(config.data));
-  return migrate::MigrateBack(config.data, PrintLine);
+  return offline::LeaveBucket(BucketJobOf(config));
 }
 
 Status RestoreDirectoryOf(const std::string& file, const std::string& copy) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
   const auto open_chunks = [&config] { return ChunkBucket::OpenForCommand(config); };
-  return migrate::RestoreFromCopy({copy, config.data, config.name, open_chunks, PrintLine});
+  return offline::RestoreFromCopy({copy, config.data, config.name, open_chunks, PrintLine});
 }
 
 }  // namespace
@@ -92,18 +86,14 @@ int main(int argc, char** argv) {
                  "Bring the data directory to the format of this version, and exit. It needs no "
                  "peer, and the old files are kept",
                  kembar::MigrateDirectoryOf},
-                {kembar::migrate::kTakeBucketOption,
+                {kembar::offline::kTakeBucketOption,
                  "Make this folder of the bucket in [blobs] that of this node, and exit. Whoever "
                  "has used the folder until now is shut out",
                  kembar::TakeBucketOf, "FOLDER"},
-                {kembar::migrate::kLeaveBucketOption,
+                {kembar::offline::kLeaveBucketOption,
                  "Fetch all packs from the bucket in [blobs] to the local disk, and exit",
                  kembar::LeaveBucketOf},
-                {kembar::migrate::kMigrateBackOption,
-                 "Take the documents out of their packs, so that an older version opens the data "
-                 "directory, and exit",
-                 kembar::MigrateBackDirectoryOf},
-                {kembar::migrate::kRestoreOption,
+                {kembar::offline::kRestoreOption,
                  "Fill an empty node with the logs of an export or of a restored archive, and "
                  "exit. Times, indices and proofs stay valid",
                  kembar::RestoreDirectoryOf, "DIR"}}},

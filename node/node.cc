@@ -106,19 +106,13 @@ Status NodeParts::MakeLinks() {
                       .access = access.get()};
   ASSIGN_OR_RETURN(options.known, store->Peers());
   options.remember = std::bind_front(&RocksStore::SavePeer, store.get());
-  // Each part sends a peer only the messages that the peer's release knows.
   options.on_link = [this](const std::string& peer, bool up) {
-    const PeerView view = links->ViewOf(peer);
-    const std::optional<Release> release = up ? view.release : std::nullopt;
-    release ? runner->PeerConnected(peer, release->newest_protocol >= kPacketsProtocol)
-            : runner->PeerDisconnected(peer);
+    up ? runner->PeerConnected(peer) : runner->PeerDisconnected(peer);
     up ? ledgers->PeerConnected(peer) : ledgers->PeerDisconnected(peer);
-    release ? repairs->PeerConnected(peer, release->newest_protocol >= kRepairsProtocol)
-            : repairs->PeerDisconnected(peer);
-    const bool signs = release && release->newest_protocol >= kCheckpointsProtocol;
-    signs ? notary->PeerConnected(peer, view.institution, release->newest_protocol)
-          : notary->PeerDisconnected(peer);
-    revocations.OnLink(peer, release && release->newest_protocol >= kRevocationsProtocol);
+    up ? repairs->PeerConnected(peer) : repairs->PeerDisconnected(peer);
+    up ? notary->PeerConnected(peer, links->ViewOf(peer).institution)
+       : notary->PeerDisconnected(peer);
+    revocations.OnLink(peer, up);
   };
   options.on_documents = [this](const std::string& peer, const std::string& log,
                                 LinkPayload payload) {
@@ -183,7 +177,6 @@ void NodeParts::MakeNotary() {
 void NodeParts::MakeErasureRunner() {
   ErasureRunnerOptions options{.data = config.data, .node = config.name};
   options.wait_s = [this] { return Current()->release_wait_s; };
-  options.program_of = [this](const std::string& peer) { return links->ViewOf(peer).release; };
   erasure_runner = std::make_unique<ErasureRunner>(std::move(options), engine.get(), blobs.get(),
                                                    ledgers.get(), notary.get());
 }
@@ -256,7 +249,6 @@ Status NodeParts::StartEngine() {
   repairs->Start();
   scrub->Start();
   runner->Start();
-  bucket.Start();
   spot_checks->Start();
   notary->Start();
   erasure_runner->Start();
@@ -313,7 +305,8 @@ Status NodeParts::StartServer() {
   listener->Start(std::move(take));
   web->Serve(config.page);
   if (!http_socket) return {};
-  http = std::make_unique<HttpServer>(*std::move(http_socket), web->PlainPages(config.http));
+  ASSIGN_OR_RETURN(http,
+                   HttpServer::Start(*http_socket, HandlerOfPages(web->PlainPages(config.http))));
   return {};
 }
 

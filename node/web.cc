@@ -27,10 +27,11 @@ WebFrontend::WebFrontend(const std::string& node, Engine* engine, const Document
       https_([this](const WebRequest& request) { return committee_.Answer(request); }) {}
 
 HttpPages WebFrontend::PlainPages(const std::string& listen) {
-  const bool is_demo = !certified_ && IsLoopback(ParseHostPort(listen)->host);
-  return NodePages(
-      snapshot_,
-      {.catalog = is_demo ? &catalog_ : nullptr, .wait_ms = kPlainWaitMs, .calls = &status_pages_});
+  const bool local = IsLoopback(ParseHostPort(listen)->host);
+  return NodePages(snapshot_, {.catalog = local ? &catalog_ : nullptr,
+                               .wait_ms = kPlainWaitMs,
+                               .calls = &status_pages_,
+                               .only_counts = certified_});
 }
 
 void WebFrontend::Serve(const PageConfig& config) {

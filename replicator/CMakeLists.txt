@@ -2,7 +2,8 @@
 # The pure core: no gRPC, no RocksDB, no threads, no clock.
 kembar_layers_in(layers replicator)
 kembar_libraries(${layers})
-target_link_libraries(kembar_base PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json)
+find_library(UNISTRING unistring REQUIRED)
+target_link_libraries(kembar_base PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json ${UNISTRING})
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   find_library(IPSEC_MB IPSec_MB REQUIRED)
   target_link_libraries(kembar_base PRIVATE ${IPSEC_MB})

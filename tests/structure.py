@@ -20,7 +20,7 @@ OTHER_SUBJECTS = {"deploy", "docs", "formats", "hub", "power"}
 
 # The pure core may use these and the standard library only.
 PURE = "replicator/"
-PURE_SYSTEM = re.compile(r"^(openssl/|intel-ipsec-mb|nlohmann/|[a-z_]+>?$)")
+PURE_SYSTEM = re.compile(r"^(openssl/|intel-ipsec-mb|uni(ctype|str|width)\.h|nlohmann/|[a-z_]+>?$)")
 PURE_BANNED = {"thread", "condition_variable", "future", "chrono", "filesystem", "fstream", "random"}
 
 BANNED = [

@@ -1,16 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Checks replicator/text/id.po against the source with gettext's tools: each pattern has a translation with the same
-places, and no translation is left over. No pattern may have a phrase for which the guide has another term. A released
-pattern that travels must be in the source, or in the tables of replicator/base/legacy_text.h.
+places, and no translation is left over. No pattern may have a phrase for which the guide has another term,
+and the STORED patterns keep their wording.
 
 Usage: texts.py SOURCE_DIR [--update]. --update first adds new patterns to id.po and removes old ones.
 Prints what is wrong; exit status 1 if there is anything.
 """
-import ast
 import glob
 import importlib
-import json
 import os
 import re
 import subprocess
@@ -18,8 +16,12 @@ import sys
 import tempfile
 
 PO = "replicator/text/id.po"
-LEGACY = "replicator/base/legacy_patterns.cc"
-RELEASED = "tests/released_patterns.txt"
+# A table that is not captured is accepted with a hash of its English reason (SubjectOf in the agent's stats.h). Another
+# wording would raise its critical alarm again.
+STORED = ["it is unlogged", "it has neither a primary key nor REPLICA IDENTITY FULL", "no right to read sequence {}",
+          "no right to read {}", "large objects", "its key has the generated column {}",
+          "it has the generated column {}, so REPLICA IDENTITY FULL would make its updates fail",
+          "it belongs to the role {}, and kembarctl doctor names the command for that"]
 # The functions that take a pattern. See replicator/base/msg.h and tools/kembarctl/terminal/lines.h.
 KEYWORDS = ["Msg", "MsgPattern", "Say", "SayLine", "SayTable"]
 # The same in the trial (deploy/try/output.sh). The demo speaks only English.
@@ -85,33 +87,6 @@ def faults_of(english: str, text: str) -> list[str]:
     return faults
 
 
-def reworded_patterns() -> list[tuple[str, str]]:
-    """The rows of both tables: today's pattern, and the released one."""
-    literals = r'((?:\s*"(?:\\.|[^"\\])*")+)'
-    with open(LEGACY, encoding="utf-8") as file:
-        rows = re.findall(rf"\{{{literals},{literals}\}}", file.read())
-    return [(ast.literal_eval(f"({current})"), ast.literal_eval(f"({released})")) for current, released in rows]
-
-
-def legacy_faults(used: dict[str, str]) -> list[str]:
-    rows = reworded_patterns()
-    known = [*used, *(released for _, released in rows)]
-    currents = [current for current, _ in rows]
-    faults = []
-    for current, released in rows:
-        if current not in used:
-            faults.append(f"{LEGACY}: no source has this pattern: {current}")
-        if known.count(released) > 1 or currents.count(current) > 1:
-            faults.append(f"{LEGACY}: the mapping cannot be reversed: {released}")
-        if " " not in released:
-            faults.append(f"{LEGACY}: TextIn does not recognise a single word: {released}")
-        faults += [f"{LEGACY}: today's pattern {fault}: {current}" for fault in faults_of(released, current)]
-    with open(RELEASED, encoding="utf-8") as file:
-        frozen = {json.loads(line) for line in file if not line.startswith("#")}
-    return faults + [f"a released pattern has left the source; if it is reworded, add it to {LEGACY}: {pattern}"
-                     for pattern in sorted(frozen.difference(known))]
-
-
 def main() -> int:
     if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["--update"]):
         sys.exit(__doc__)
@@ -125,8 +100,10 @@ def main() -> int:
                     and run("msgattrib", "--no-obsolete", "--width=120", "--add-location=file", "-o", PO, PO))
         good = good and run("msgfmt", "--check-format", "-o", os.devnull, PO) and run("msgcmp", PO, template.name)
         used, rows = read_po(template.name), read_po(PO)
-    faults = legacy_faults(used)
-    faults += [f"{PO}: no source has this pattern: {english}" for english in rows if english not in used]
+    faults = [f"{PO}: no source has this pattern: {english}" for english in rows if english not in used]
+    with open("tools/agent/postgres/server/database.h", encoding="utf-8") as header:  # one of them is no pattern
+        reasons = {*used, *re.findall(r'"(.*)"', header.read())}
+    faults += [f"accepted gaps store this text, so it must stay: {text}" for text in STORED if text not in reasons]
     faults += [f"{PO}: the translation {fault}: {english}" for english, text in rows.items() if text
                for fault in faults_of(english, text)]
     faults += [f"write {word}, as the guide does: {text}" for text in used for phrase, word in RETIRED.items()

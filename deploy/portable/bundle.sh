@@ -50,7 +50,7 @@ cp -rL /usr/share/common-licenses "$licences"
 {
   cat <<TEXT
 gcc-runtime/README names the licence and the source of the C++ runtime.
-The other files in lib/ and libexec/ come from Debian $(cat /etc/debian_version). Only their search paths were changed.
+The other files in lib/, and openssl in libexec/, come from Debian $(cat /etc/debian_version). Only their search paths were changed.
 Each package has its licence in the folder of its name. The texts that these refer to are in common-licenses/.
 To get the source of one, type on Debian: apt-get source SOURCE=VERSION
 Whoever passes this package on must also offer the sources of the parts under the GPL and the LGPL.

@@ -12,6 +12,7 @@
 #include "node/chunks/chunk_index.h"
 #include "node/chunks/collector.h"
 #include "node/chunks/local_packs.h"
+#include "node/chunks/old_chunks.h"
 #include "node/chunks/pack_recovery.h"
 #include "node/chunks/pack_writer.h"
 #include "node/chunks/saved_ledgers.h"
@@ -23,7 +24,6 @@
 #include "node/store/lost_ends.h"
 #include "node/store/rescue.h"
 #include "replicator/base/cause.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -35,18 +35,16 @@ constexpr int kPiecesAtOpen = 64;
 constexpr int64_t kReplaceAgainMs = 10'000;
 constexpr uint64_t kLeftByMovesBytes = uint64_t{128} << 20;
 
-// The blob files with chunks and with evidence, by their paths.
-std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const RocksDatabase& db) {
-  std::map<std::string, rocksdb::BlobMetaData> files;
-  for (const Family family : {Family::kChunks, Family::kAside}) {
-    rocksdb::ColumnFamilyMetaData now;
-    db.rocks()->GetColumnFamilyMetaData(db.family(family), &now);
-    for (const auto& file : now.blob_files) {
-      const bool slash = file.blob_file_name.starts_with('/');
-      files[db.dir() + (slash ? "" : "/") + file.blob_file_name] = file;
-    }
+// Blob files are never rewritten, so the deleted contents are cut out of them.
+Status EraseEvidence(const RocksDatabase& db,
+                     const std::function<bool(const std::string& key)>& goes) {
+  rocksdb::ColumnFamilyMetaData evidence;
+  db.rocks()->GetColumnFamilyMetaData(db.family(Family::kAside), &evidence);
+  for (const rocksdb::BlobMetaData& file : evidence.blob_files) {
+    if (file.garbage_blob_count > 0)
+      RETURN_IF_ERROR(EraseBlobs(db.dir() + "/" + file.blob_file_name, goes));
   }
-  return files;
+  return {};
 }
 
 std::vector<HashedChunk> HashEachChunk(std::span<const std::string_view> chunks,
@@ -151,6 +149,9 @@ Status BlobStore::Parts::OpenIndex(const BlobStoreOptions& options) {
 
 Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* store) {
   ASSIGN_OR_RETURN(packs, OpenLocalPacks(options.dir + kPacksFolder));
+  ASSIGN_OR_RETURN(const uint64_t free_bytes, FreeBytesAt(options.dir));
+  RETURN_IF_ERROR(
+      MoveOldChunks(index.get(), files.get(), packs.get(), options.pack_bytes, free_bytes));
   if (options.wrap_packs) {
     ASSIGN_OR_RETURN(packs, options.wrap_packs(std::move(packs)));
   }
@@ -216,7 +217,8 @@ void BlobStore::Parts::Suspect(const std::set<PackId>& found) {
 Status BlobStore::Parts::CheckSpace(uint64_t bytes, uint64_t reserve) const {
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(db->dir()));
   if (free >= reserve + bytes) return {};
-  return Status(Code::kFull, Msg(kNoSpaceForChunks, {reserve + bytes}),
+  return Status(Code::kFull,
+                Msg("the disk is nearly full, less than {} bytes are free", {reserve + bytes}),
                 Msg("free some space where {} is", {db->dir()}))
       .Because(Cause::kNoSpace);
 }
@@ -474,22 +476,15 @@ Status BlobStore::CollectCarried(const std::string& log, int64_t now_us,
   return parts_->collector->CollectCarried(log, now_us, keep_needed);
 }
 
-// Blob files are never rewritten, so the contents are cut out of them.
 Status BlobStore::DeleteErased(const std::string& log, std::span<const Digest> digests,
                                bool again) {
   if (doubtful(log)) return {Code::kUnavailable, Msg("not all chunks were checked")};
   ASSIGN_OR_RETURN(const std::set<std::string> gone,
                    parts_->collector->DeleteErased(log, digests, again));
-  const bool has_blobs = parts_->checks->aside() > 0 || !BlobFilesOf(*parts_->db).empty();
-  if (again || gone.empty() || !has_blobs) return {};
-  for (const Family family : {Family::kChunks, Family::kAside}) {
-    RETURN_IF_ERROR(parts_->db->Compact(family, keys::LogPrefix(log)));
-  }
-  const auto is_gone = [&gone](const std::string& key) { return gone.contains(key); };
-  for (const auto& [path, file] : BlobFilesOf(*parts_->db)) {
-    if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, is_gone));
-  }
-  return {};
+  if (again || gone.empty()) return {};
+  if (parts_->checks->aside() > 0)
+    RETURN_IF_ERROR(parts_->db->Compact(Family::kAside, keys::LogPrefix(log)));
+  return EraseEvidence(*parts_->db, [&gone](const std::string& key) { return gone.contains(key); });
 }
 
 Status BlobStore::Keep(const std::string& log, std::span<const Digest> digests) {
@@ -503,10 +498,6 @@ Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us,
 
 Status BlobStore::BeginWeekOfFound(const std::string& log, int64_t now_us) {
   return parts_->collector->BeginWeekOfFound(log, now_us);
-}
-
-Result<uint64_t> BlobStore::MoveOldChunks(size_t bytes_max) {
-  return parts_->collector->MoveOldChunks(bytes_max);
 }
 
 Status BlobStore::Maintain() {
@@ -528,9 +519,7 @@ Status BlobStore::Remove(const std::string& log) {
   const auto is_of_log = [prefix = keys::LogPrefix(log)](const std::string& key) {
     return key.starts_with(prefix);
   };
-  for (const auto& [path, file] : BlobFilesOf(*parts_->db)) {
-    if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, is_of_log));
-  }
+  RETURN_IF_ERROR(EraseEvidence(*parts_->db, is_of_log));
   parts_->checks->Forget(log);
   parts_->collector->Forget(log);
   return {};

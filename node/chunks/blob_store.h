@@ -4,9 +4,8 @@
 // documents (replicator/content/ledger.h).
 //
 // Each chunk is written once, into a pack of its log (pack_store.h). A RocksDB database in
-// DATA/blobs is the index of the packs, and can be made again from them. Chunks that an earlier
-// version has put into the blob files of that database stay there. A chunk that a record has named
-// goes only by an erasure, so every other version of a document stays readable.
+// DATA/blobs is the index of the packs, and can be made again from them. A chunk that a record has
+// named goes only by an erasure, so every other version of a document stays readable.
 // docs/internals/formats.md has the bytes.
 //
 // Garbage collection follows replicator/content/chunk_rule.h. A chunk is *unnamed* until a record
@@ -165,9 +164,6 @@ class BlobStore {
   // and moves the chunks out of some packs that have deleted or damaged ones. A later call deletes
   // these packs.
   Status Maintain();
-  // Moves about `bytes_max` of the chunks in blob files into packs, and returns their size. 0: none
-  // is left, and the blob files are deleted.
-  Result<uint64_t> MoveOldChunks(size_t bytes_max);
 
   // Deletes all data of a log that was removed from this node. Call it again after a failure.
   Status Remove(const std::string& log);

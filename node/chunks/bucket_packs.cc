@@ -170,12 +170,6 @@ BucketFacts BucketPacks::Facts() const {
   return facts;
 }
 
-bool BucketPacks::IsAhead() const {
-  const MutexLock lock(&mutex_);
-  // A pack counts as full at an eighth of the space, or earlier (PackBytesFor).
-  return Fault().ok() && space_.sealed_bytes() <= space_.bytes() / 8;
-}
-
 void BucketPacks::Wake() {
   has_work_ = true;
   work_.NotifyAll();

@@ -62,8 +62,6 @@ class BucketPacks final : public PackStore {
   void Stop();
   void SetSpaceLimits(PackSpaceLimits space);
   BucketFacts Facts() const;
-  // Whether the bucket works, and few packs wait for it. Work that can wait is done only then.
-  bool IsAhead() const;
 
   Status Append(const PackId& pack, uint64_t offset,
                 std::span<const std::string_view> parts) override;

@@ -7,7 +7,6 @@
 
 #include "node/chunks/local_packs.h"
 #include "node/chunks/pack_format.h"
-#include "node/service/clock.h"
 #include "node/service/log.h"
 #include "node/store/format.h"
 
@@ -18,25 +17,12 @@ using blob::ChunkId;
 
 constexpr size_t kDamagesMax = 65'536;
 constexpr size_t kSeekBytes = 16'384;  // a smaller read takes as long
-constexpr size_t kIndexEntryBytes = 64;
 
-// The cursors of CheckSome. One among the old chunks is a chunk's key, which never begins so.
+// A cursor of CheckSome begins with this. Any other one means the beginning.
 constexpr char kAmongPacks = '\0';
 std::string CursorInPack(const PackId& pack, uint64_t offset) {
   return keys::WithNumber(keys::WithNumber(kAmongPacks + keys::LogPrefix(pack.log), pack.number),
                           offset);
-}
-
-// Names the kind of damage in an error of RocksDB, which distinguishes them only in its texts.
-Msg KindOfDamage(const std::string& error) {
-  const auto has = [&error](const char* word) { return error.find(word) != std::string::npos; };
-  if (has("No such file")) return Msg("missing");
-  if (has("checksum") || has("CRC")) return Msg("altered");
-  // RocksDB looks for the footer at the end of the file, so these words mean a truncated file.
-  for (const char* word : {"alformed", "runcated", "size", "beyond", "short", "footer"}) {
-    if (has(word)) return Msg("truncated");
-  }
-  return Msg("altered");
 }
 
 Msg ChunkName(const ChunkId& chunk) { return Msg("chunk {}", {ToHex(chunk.digest)}); }
@@ -71,14 +57,12 @@ Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* conten
   content->clear();
   const Result<std::optional<ChunkLocation>> found = index_->Find(chunk);
   if (!found.ok()) return found.status().Prepend(Msg("look up {}", {ChunkName(chunk)}));
-  const ChunkLocation location = found->value_or(ChunkLocation());
-  if (location.pack == 0) return ReadOld(chunk, found->has_value(), content);
+  if (!*found) return {Code::kNotFound, Msg("{} is not held here", {ChunkName(chunk)})};
+  const ChunkLocation location = **found;
   const PackId pack{chunk.log, location.pack};
   Result<std::string> read =
       pack::ReadAllThatIsLeft(packs_, pack, location.offset, location.size, how);
   if (read.status().code() == Code::kNotFound) {
-    // A damaged table may have lost the news that the chunk went back into a blob file.
-    if (ReadOld(chunk, /*listed=*/false, content).ok()) return {};
     return {Code::kCorrupt, Msg("{} is missing: {}", {ChunkName(chunk), read.status().what()})};
   }
   if (!read.ok()) return read.status().Prepend(ChunkName(chunk));
@@ -91,36 +75,11 @@ Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* conten
   return {Code::kCorrupt, Msg(what, {ChunkName(chunk), PackPath(pack)})};
 }
 
-// A blob file may have a chunk whose entry the index has lost.
-Status ChunkChecks::ReadOld(const ChunkId& chunk, bool listed, std::string* content) const {
-  auto read = index_->db().Get(Family::kChunks, ChunkKey(chunk));
-  const Status error = read.status();
-  if (error.ok()) *content = std::move(*read).value_or("");
-  if (!content->empty() && Sha256({*content}) == chunk.digest) return {};
-  const Msg name = ChunkName(chunk);
-  if (!listed) return {Code::kNotFound, Msg("{} is not held here", {name})};
-  if (!content->empty()) {
-    return {Code::kCorrupt, Msg("{} is altered: its content does not match its name", {name})};
-  }
-  if (error.ok()) return {Code::kCorrupt, Msg("{} is missing: only the index lists it", {name})};
-  if (error.code() != Code::kCorrupt) return error.Prepend(name);
-  return {Code::kCorrupt, Msg("{} is {}: {}", {name, KindOfDamage(error.message()), error.what()})};
-}
-
-// The chunk itself may be sound, while the way to it is not: a table, or an end of its blob file.
-void ChunkChecks::RescueFor(const Status& damage) {
-  if (TableNamedIn(damage.message()).empty() && MonoMs() > blob_files_checked_ms_ + 1'000) {
-    files_->CheckBlobFiles();
-    blob_files_checked_ms_ = MonoMs();
-  }
-  files_->Run();
-}
-
 Result<std::string> ChunkChecks::Get(const ChunkId& chunk, PackRead how) {
   std::string content;
   Status status = Read(chunk, how, &content);
   if (status.code() == Code::kCorrupt) {
-    RescueFor(status);
+    files_->Run();  // the chunk may be sound, while a table on the way to it is not
     status = SetAside(chunk, how, &content);
   }
   if (!status.ok()) return status;
@@ -189,28 +148,6 @@ Status ChunkChecks::CheckEach(const std::string& prefix,
   return trouble;
 }
 
-Result<size_t> ChunkChecks::CheckOldChunks(std::string* after, size_t bytes_max) {
-  size_t bytes = 0;
-  Status trouble;
-  bool ended = true;
-  const auto check = [&](const HeldChunk& chunk) {
-    ended = bytes < bytes_max;
-    if (ended && chunk.location.pack == 0) {
-      const Status status = Get(chunk.id, PackRead::kFresh).status();
-      if (!ConcernsOneChunk(status)) trouble = status;
-      bytes += std::max<size_t>(chunk.location.size, kSeekBytes);
-    }
-    if (!ended || !trouble.ok()) return false;
-    bytes += kIndexEntryBytes;
-    *after = ChunkKey(chunk.id);
-    return true;
-  };
-  if (index_->has_old_chunks()) RETURN_IF_ERROR(index_->Scan({}, std::string(*after), check));
-  RETURN_IF_ERROR(trouble);
-  if (ended) *after = std::string(1, kAmongPacks);
-  return bytes;
-}
-
 bool ChunkChecks::CheckTable(const IndexedPack& pack, const std::vector<pack::Entry>& entries) {
   const Result<std::string> table = packs_->ReadTable(pack.id, pack.bytes);
   if (table.status().code() == Code::kPrecondition) return true;  // it needs none: NeedsNoTable
@@ -253,9 +190,7 @@ Result<uint64_t> ChunkChecks::CheckPiece(const IndexedPack& pack, uint64_t at) {
 Result<size_t> ChunkChecks::CheckSome(std::string* after, size_t bytes_max) {
   const MutexLock scrubbing(&scrubbing_);
   size_t bytes = 0;
-  if (!after->starts_with(kAmongPacks)) {
-    ASSIGN_OR_RETURN(bytes, CheckOldChunks(after, bytes_max));
-  }
+  if (!after->starts_with(kAmongPacks)) *after = std::string(1, kAmongPacks);
   while (after->starts_with(kAmongPacks) && bytes < bytes_max) {
     keys::Parser cursor(std::string_view(*after).substr(1));
     const PackId from{cursor.Log(), cursor.Number()};

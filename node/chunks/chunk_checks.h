@@ -2,8 +2,7 @@
 // chunk_checks.h — reads chunks, checks each against its hash, and sets damaged ones aside.
 //
 // A chunk that is set aside counts as missing, so that it is fetched again. What could still be
-// read of it is kept as evidence, and its pack becomes wasteful, which means due for rewriting. An
-// *old* chunk is one that an earlier version has put into a blob file of RocksDB (pack 0).
+// read of it is kept as evidence, and its pack becomes wasteful, which means due for rewriting.
 //
 // Thread-safety: every method from any thread. The caller must have no reservation of the index,
 // except where a method says so.
@@ -62,10 +61,7 @@ class ChunkChecks {
  private:
   // After kCorrupt, `*content` holds what could still be read.
   Status Read(const blob::ChunkId& chunk, PackRead how, std::string* content) const;
-  Status ReadOld(const blob::ChunkId& chunk, bool listed, std::string* content) const;
-  void RescueFor(const Status& damage);
   Status SetAside(const blob::ChunkId& chunk, PackRead how, std::string* content);
-  Result<size_t> CheckOldChunks(std::string* after, size_t bytes_max);
   // Checks one piece of a pack, and returns where the next one begins.
   Result<uint64_t> CheckPiece(const IndexedPack& pack, uint64_t at) REQUIRES(scrubbing_);
   // Gives a remote pack the table with these entries. False: its sound table names other chunks.
@@ -75,7 +71,6 @@ class ChunkChecks {
   PackStore* const packs_;
   DatabaseRescue* const files_;
   const BlobStore::OnDamageFn on_damage_;
-  std::atomic<int64_t> blob_files_checked_ms_ = -1'000'000;
   std::atomic<uint64_t> aside_ = 0;
   std::atomic<uint64_t> failed_checks_ = 0;
 

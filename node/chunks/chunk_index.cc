@@ -29,9 +29,8 @@ Status MalformedIndexEntry() {
 }
 
 std::string EncodeChunkLocation(const ChunkLocation& location) {
-  std::string size = keys::WithNumber({}, location.size);
-  if (location.pack == 0) return size;
-  return keys::WithNumber(keys::WithNumber(std::move(size), location.pack), location.offset);
+  return keys::WithNumber(keys::WithNumber(keys::WithNumber({}, location.size), location.pack),
+                          location.offset);
 }
 
 Result<ChunkLocation> DecodeChunkLocation(std::string_view bytes) {
@@ -86,15 +85,8 @@ ChunkIndex::~ChunkIndex() {
 Status ChunkIndex::CheckFormat(bool rescued, rocksdb::WriteBatch first) {
   ASSIGN_OR_RETURN(const auto format, db_->Get(Family::kUnnamed, kChunksFormatKey));
   if (format == kChunksFormatWithoutPacks) return {};
-  // A rescue has lost the key. The newer format is assumed, because it allows both kinds of chunks.
-  if (!format && rescued) {
-    allows_packs_ = false;
-    return AllowPacks();
-  }
-  RETURN_IF_ERROR(
-      db_->CheckFormat(Family::kUnnamed, kChunksFormatKey, kChunksFormat, std::move(first)));
-  allows_packs_ = true;
-  return {};
+  if (!format && rescued) return RaiseFormat();  // the rescue has lost the key
+  return db_->CheckFormat(Family::kUnnamed, kChunksFormatKey, kChunksFormat, std::move(first));
 }
 
 // No change may come between the last write and the count.
@@ -111,18 +103,18 @@ Status ChunkIndex::Load(bool rescued, rocksdb::WriteBatch first) {
 // The index is small: some 70 bytes for each chunk.
 Status ChunkIndex::ReadAll() {
   std::map<std::string, HeldChunks> counts;
-  bool has_old = false;
+  uint64_t old_bytes = 0;
   PrefixScan chunks(*db_, Family::kChunkSizes, "");
   for (chunks.SeekToFirst(); chunks.Valid(); chunks.Next()) {
     ASSIGN_OR_RETURN(const HeldChunk chunk, HeldChunkAt(chunks));
     HeldChunks& log = counts[chunk.id.log];
     ++log.chunks;
     log.bytes += chunk.location.size;
-    has_old = has_old || chunk.location.pack == 0;
+    if (chunk.location.pack == 0) old_bytes += chunk.location.size;
   }
   RETURN_IF_ERROR(chunks.status());
   counts_ = std::move(counts);
-  has_old_chunks_ = has_old;
+  old_bytes_ = old_bytes;
   PrefixScan packs(*db_, Family::kUnnamed, kPackKeyPrefix);
   for (packs.SeekToFirst(); packs.Valid(); packs.Next()) {
     keys::Parser key(packs.rest()), value(packs.value());
@@ -136,20 +128,11 @@ Status ChunkIndex::ReadAll() {
   return packs.status();
 }
 
-Status ChunkIndex::AllowPacks() {
-  if (allows_packs_) return {};
+Status ChunkIndex::RaiseFormat() {
+  ASSIGN_OR_RETURN(const auto format, db_->Get(Family::kUnnamed, kChunksFormatKey));
+  if (format == kChunksFormat) return {};
   Add([this](rocksdb::WriteBatch* batch) {
     batch->Put(db_->family(Family::kUnnamed), kChunksFormatKey, kChunksFormat);
-  });
-  RETURN_IF_ERROR(Save());
-  allows_packs_ = true;
-  return {};
-}
-
-Status ChunkIndex::ForbidPacks() {
-  allows_packs_ = false;
-  Add([this](rocksdb::WriteBatch* batch) {
-    batch->Put(db_->family(Family::kUnnamed), kChunksFormatKey, kChunksFormatWithoutPacks);
   });
   return Save();
 }
@@ -388,8 +371,8 @@ Status ChunkIndex::RemoveLog(const std::string& log) {
   }
   RETURN_IF_ERROR(Save());
   RETURN_IF_ERROR(db_->Drop({Family::kUnnamed}, UnnamedPrefix(log)));
-  RETURN_IF_ERROR(db_->Drop({Family::kChunkSizes, Family::kChunks, Family::kAside, Family::kLedger},
-                            keys::LogPrefix(log)));
+  RETURN_IF_ERROR(
+      db_->Drop({Family::kChunkSizes, Family::kAside, Family::kLedger}, keys::LogPrefix(log)));
   const MutexLock lock(&mutex_);
   counts_.erase(log);
   return {};

@@ -32,8 +32,7 @@
 
 namespace kembar {
 
-// The format of a database of chunks that has never had a pack. It needs no migration: the number
-// is raised to kChunksFormat before the first pack is written.
+// The format of version 0.1.0 (old_chunks.h).
 inline constexpr char kChunksFormatWithoutPacks[] = "2";
 
 // How the database of chunks in `dir` is opened.
@@ -49,7 +48,7 @@ std::string ClaimKey(const blob::ChunkId& chunk);  // it follows the UnnamedKey
 
 struct ChunkLocation {
   uint64_t size = 0;
-  uint64_t pack = 0;    // 0: the content is in family kChunks, which means in a blob file
+  uint64_t pack = 0;    // 0: see old_chunks.h
   uint64_t offset = 0;  // where the content begins in its pack
   bool operator==(const ChunkLocation&) const = default;
 };
@@ -74,10 +73,9 @@ class ChunkIndex {
   // Checks the format, and reads the packs and the counts. A database that is still empty gets its
   // format, together with `first`. `rescued`: the key with the format may be lost.
   Status Load(bool rescued, rocksdb::WriteBatch first = rocksdb::WriteBatch());
-  // Makes older programs refuse the database. Call this before a pack is written or listed.
-  Status AllowPacks();
-  // The reverse. The index must name no pack.
-  Status ForbidPacks();
+  // Stores kChunksFormat, if Load has found the older format or none. Call this before a pack is
+  // written or listed.
+  Status RaiseFormat();
 
   // Waits until no other thread has any of these chunks, or their log. They stay reserved while the
   // result lives. A thread has one reservation at most, so no two threads wait for each other.
@@ -104,8 +102,7 @@ class ChunkIndex {
   void MarkUnnamed(const blob::ChunkId& chunk,
                    const std::optional<ChunkMark>& fresh = std::nullopt);
   std::map<std::string, HeldChunks> Counts() const;
-  bool has_old_chunks() const { return has_old_chunks_; }  // false: all chunks are in packs
-  void NoteNoOldChunks() { has_old_chunks_ = false; }
+  uint64_t old_bytes() const { return old_bytes_; }  // of the chunks that Load has found in no pack
 
   // ---- Packs ----
 
@@ -155,8 +152,7 @@ class ChunkIndex {
   bool IsFree(const std::set<blob::ChunkId>& chunks) const REQUIRES(reserving_);
 
   RocksDatabase* const db_;
-  std::atomic<bool> allows_packs_ = false;
-  std::atomic<bool> has_old_chunks_ = false;
+  std::atomic<uint64_t> old_bytes_ = 0;
 
   Mutex saving_;  // held during a write; taken before mutex_
   mutable Mutex mutex_;

@@ -84,7 +84,6 @@ class ChunkCollector::Shelf final : public ChunkShelf {
     ASSIGN_OR_RETURN(const auto location, index_.Find(id));
     index_.Change(id, location, std::nullopt);
     changed_ = true;
-    had_old_ = had_old_ || (location && location->pack == 0);
     gone_.push_back(chunk);
     // If it was set aside as damaged, nobody will fetch it again.
     checks_.NoteRepaired(log_, std::span(&chunk, 1));
@@ -95,14 +94,13 @@ class ChunkCollector::Shelf final : public ChunkShelf {
   }
 
   const std::vector<Digest>& gone() const { return gone_; }  // the erased chunks
-  bool had_old() const { return had_old_; }                  // one of them was in a blob file
 
  private:
   ChunkIndex& index_;
   ChunkChecks& checks_;
   const std::string& log_;
   std::vector<Digest> gone_;
-  bool changed_ = false, had_old_ = false;
+  bool changed_ = false;
 };
 
 void ChunkCollector::NoteAsks(const std::string& log, bool on) {
@@ -220,9 +218,7 @@ Status ChunkCollector::CollectCarried(const std::string& log, int64_t now_us,
 Status ChunkCollector::CollectUnnamed(const std::string& log, int64_t now_us,
                                       const BlobStore::KeepNeededFn& keep_needed) {
   Shelf shelf(parts_, log);
-  RETURN_IF_ERROR(SweepMarked(&shelf, {ChunkSweep::Cause::kWeek, now_us}, keep_needed));
-  if (!shelf.had_old()) return {};
-  return parts_.index->db().Compact(Family::kChunks, keys::LogPrefix(log));
+  return SweepMarked(&shelf, {ChunkSweep::Cause::kWeek, now_us}, keep_needed);
 }
 
 Result<std::set<std::string>> ChunkCollector::DeleteErased(const std::string& log,
@@ -287,36 +283,6 @@ Status ChunkCollector::ReplaceSomePacks() {
   }
   RETURN_IF_ERROR(Move(std::move(chunks)));
   return index.Save();
-}
-
-Result<uint64_t> ChunkCollector::MoveOldChunks(size_t bytes_max) {
-  ChunkIndex& index = *parts_.index;
-  const MutexLock moving(&moving_);
-  if (!index.has_old_chunks() && compacted_) return uint64_t{0};
-  std::vector<HeldChunk> chunks;
-  uint64_t bytes = 0;
-  const auto take = [&](const HeldChunk& chunk) {
-    if (chunk.location.pack != 0) return true;
-    if (!chunks.empty() && chunks.front().id.log != chunk.id.log) return false;
-    chunks.push_back(chunk);
-    bytes += chunk.location.size;
-    return bytes < bytes_max && chunks.size() < kMovedChunksMax;
-  };
-  if (index.has_old_chunks()) RETURN_IF_ERROR(index.Scan({}, moved_to_, take));
-  if (chunks.empty()) {
-    // A blob file is deleted when a compaction has seen that all its chunks are gone. An earlier
-    // run may have been killed between its last chunk and this step.
-    for (const auto& [log, held] : index.Counts()) {
-      RETURN_IF_ERROR(index.db().Compact(Family::kChunks, keys::LogPrefix(log)));
-    }
-    index.NoteNoOldChunks();
-    compacted_ = true;
-    return uint64_t{0};
-  }
-  const std::string last = ChunkKey(chunks.back().id);
-  RETURN_IF_ERROR(Move(std::move(chunks)));
-  moved_to_ = last;
-  return bytes;
 }
 
 Status ChunkCollector::Move(std::vector<HeldChunk> chunks) {

@@ -46,7 +46,6 @@ class ChunkCollector {
   Status CollectUnnamed(const std::string& log, int64_t now_us,
                         const BlobStore::KeepNeededFn& keep_needed);
   Status BeginWeekOfFound(const std::string& log, int64_t now_us);
-  Result<uint64_t> MoveOldChunks(size_t bytes_max);
   void NoteAsks(const std::string& log, bool on);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests,
                    const blob::UploadClaim& claim);
@@ -84,8 +83,6 @@ class ChunkCollector {
   std::map<std::string, ChunkUploads> uploads_ GUARDED_BY(uploads_mutex_);  // by log
   Mutex moving_;                                  // held while chunks are moved
   std::string replaced_log_ GUARDED_BY(moving_);  // the log that had the last turn
-  std::string moved_to_ GUARDED_BY(moving_);      // the key where MoveOldChunks goes on
-  bool compacted_ GUARDED_BY(moving_) = false;    // it has deleted the emptied blob files
 };
 
 }  // namespace kembar

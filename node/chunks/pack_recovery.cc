@@ -35,7 +35,6 @@ Status PackRecovery::Start(bool new_index) {
     if (unlisted) listed_ = false;
   }
   for (const PackInfo& pack : packs_->ListLocal()) {
-    RETURN_IF_ERROR(index_->AllowPacks());
     if (pack.sealed) {
       Consider(pack, /*wholly=*/false, /*after_crash=*/false);
     } else {
@@ -157,7 +156,6 @@ Status PackRecovery::ReadLog(const std::string& log, const std::function<bool()>
     const PackId pack = first->first;
     lock.Unlock();
     if (!go_on()) return {Code::kCancelled, Msg("not all packs were read")};
-    RETURN_IF_ERROR(index_->AllowPacks());
     RETURN_IF_ERROR(ReadPieceOf(pack));
   }
 }

@@ -48,7 +48,6 @@ uint64_t PackWriter::NewNumber() {
 // the queue, which need not include its own. A job lives on its caller's stack, so the caller stays
 // until the job has a result.
 Status PackWriter::Write(const std::string& log, std::span<const Chunk> chunks) {
-  RETURN_IF_ERROR(index_->AllowPacks());
   RETURN_IF_ERROR(SealWanted());
   Job job{.chunks = chunks};
   MutexLock lock(&mutex_);

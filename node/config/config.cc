@@ -349,7 +349,6 @@ Result<NodeConfig> LoadConfig(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
   ASSIGN_OR_RETURN(NodeConfig config, ParseConfig(text, file));
   config.file = file;
-  config.looks_like_hub = LooksLikeHub(file, text);
   return config;
 }
 

@@ -81,7 +81,6 @@ struct NodeConfig {
   uint64_t logs_per_peer = 1'000;
   std::vector<std::string> hub_for;    // see role.h
   std::vector<std::string> hub_nodes;  // each is NAME=HOST:PORT
-  bool looks_like_hub = false;         // only LoadConfig sets it
 };
 
 // `text` is the content of `file`. Relative paths in it are relative to the file's directory.

@@ -2,10 +2,10 @@
 // role.h — whether a site is a hub: it only keeps the copy of a log, and cannot run its SPSE.
 //
 // `mirror.hub_for` says so. It names logs, because the mirror of one office may be the hub of
-// others. Without that key, the role is guessed from the files that `init` has written. All rules
-// for a site's own role are here. HasEntryOfHub only reads which rights it has given to a peer.
+// others. All rules for a site's own role are here. HasEntryOfHub only reads which rights it has
+// given to a peer.
 //
-// Thread-safety: any thread. All but the last two functions are pure.
+// Thread-safety: any thread. All but the last function are pure.
 #pragma once
 
 #include <cstddef>
@@ -33,8 +33,6 @@ bool IsOnlyHub(const NodeConfig& config, const HubSigns& signs);
 bool IsHubOfPeer(const NodeConfig& config, const HubSigns& signs, const std::string& peer,
                  const std::vector<std::string>& shared_logs);
 
-// These two read the files beside the node's configuration. `text` is its content.
-bool LooksLikeHub(const std::string& config_file, const std::string& text);
 bool IsPreparedForSpse(const std::string& config_file);
 
 }  // namespace kembar

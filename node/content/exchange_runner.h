@@ -59,9 +59,7 @@ class ExchangeRunner {
   void Stop();
 
   // The links call these.
-  void PeerConnected(const std::string& peer, bool packets = false) {
-    Post(blob::PeerUp{peer, packets});
-  }
+  void PeerConnected(const std::string& peer) { Post(blob::PeerUp{peer}); }
   void PeerDisconnected(const std::string& peer) { Post(blob::PeerDown{peer}); }
   void Receive(const std::string& peer, blob::Message message) {
     Post(blob::Received{peer, std::move(message)});

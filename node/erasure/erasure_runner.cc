@@ -54,10 +54,6 @@ class ErasureRunner::Host final : public ErasureHost {
     ASSIGN_OR_RETURN(Engine::Statuses statuses, owner_.engine_->ReadStatus(log_));
     facts.status = std::move(statuses.at(log_));
     facts.keys = owner_.notary_->Keys(log_);
-    for (const Member& node : facts.status.control.config.Nodes()) {
-      if (node.name != facts.node)
-        facts.programs[node.name] = owner_.options_.program_of(node.name);
-    }
     if (const Result<CheckpointNote> note = owner_.notary_->Cosigned(log_); note.ok()) {
       facts.cosigned_to = note->checkpoint.size;
     }

@@ -27,8 +27,6 @@ struct ErasureRunnerOptions {
   std::string data;  // the data directory
   std::string node;  // this node's name
   std::function<int64_t()> wait_s = {};
-  // What a peer said about its program at its last link; nothing: it is not known.
-  std::function<std::optional<Release>(const std::string& peer)> program_of = {};
 };
 
 class ErasureRunner final : public Fold {

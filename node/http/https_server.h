@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// https_server.h — answers browsers over HTTPS, with libmicrohttpd.
-//
-// Each connection has a thread, so a slow client or a slow page holds up nobody. There are at most
-// 256 connections, and 64 from one address. One that is idle for 15 seconds is closed.
+// https_server.h — serves the committee's page with its certificate, which may be renewed.
 //
 // Thread-safety: one thread calls Serve and Stop, and any may call fault. The handler is called
 // from many threads at once.
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -19,22 +15,7 @@
 #include "node/service/mutex.h"
 #include "replicator/base/status.h"
 
-struct MHD_Daemon;
-
 namespace kembar {
-
-struct WebRequest {
-  bool post = false;  // false: GET or HEAD
-  std::string path = {};
-  HttpQuery query = {};
-  HttpQuery form = {};  // the fields of a POST
-  std::map<std::string, std::string> cookies = {};
-  std::string address = {};      // of the client; for IPv6, its network of 64 bits
-  bool from_other_site = false;  // the browser says that a page of another origin has sent it
-};
-struct WebAnswer : HttpAnswer {
-  std::map<std::string, std::string> headers = {};
-};
 
 // The only script that a page may have: what its button for printing does.
 inline constexpr char kPrintScript[] = "print()";
@@ -44,8 +25,7 @@ Status CheckPageCertificate(const PageConfig& config);
 
 class HttpsServer {
  public:
-  using Handler = std::function<WebAnswer(const WebRequest&)>;
-  explicit HttpsServer(Handler handler) : handler_(std::move(handler)) {}
+  explicit HttpsServer(WebHandler handler) : handler_(std::move(handler)) {}
   ~HttpsServer() { Stop(); }
 
   // Begins to serve, or goes on with another address or certificate. After an error, fault() has
@@ -61,9 +41,9 @@ class HttpsServer {
  private:
   Status Start(const PageConfig& config);
 
-  Handler handler_;
-  MHD_Daemon* daemon_ = nullptr;
-  std::string listen_, certificate_, key_;  // what `daemon_` uses; the last two are PEM
+  WebHandler handler_;
+  std::unique_ptr<HttpServer> server_;
+  std::string listen_, certificate_, key_;  // what `server_` uses; the last two are PEM
   mutable Mutex mutex_;
   std::string fault_ GUARDED_BY(mutex_);
   int64_t ends_us_ GUARDED_BY(mutex_) = INT64_MAX;  // of the certificate in use

@@ -79,7 +79,7 @@ class HubPage : HtmlPage {
   // At stake are the incomplete packages if these are the trouble, and otherwise the open tenders.
   // Where no schedule is known, any package may be open.
   void ReadCountsAndValues() {
-    if (reader_.catalog == nullptr) return;
+    if (reader_.catalog == nullptr || reader_.only_counts) return;
     const int64_t until_ms = MonoMs() + reader_.wait_ms;
     for (size_t i = 0; i < std::min(offices_.size(), kOfficesInTable); ++i) {
       HubOffice& office = offices_[i];

@@ -8,7 +8,6 @@
 #include "node/service/metrics_page.h"
 #include "node/service/refusals.h"
 #include "replicator/health/alarms/verdict.h"
-#include "replicator/health/space/full_site.h"
 #include "replicator/log/epoch_history.h"
 
 namespace kembar {
@@ -76,7 +75,6 @@ void AddEngine(const MetricGroup& m, const Engine::Stats& s) {
   m.Counter("acknowledged_batches_total", "Appends acknowledged to clients.",
             s.append_seconds.histogram.sample_count);
   m.Counter("write_groups_total", "Synced writes of the store.", writes.sample_count);
-  m.page->Counter("kembar_write_seconds_total", "Time spent in synced writes.", writes.sample_sum);
   m.page->Histogram("kembar_append_seconds", "Time to acknowledge an append.", s.append_seconds);
   m.page->Histogram("kembar_write_seconds", "Time of a synced write.", s.write_seconds);
 }
@@ -98,7 +96,6 @@ void AddBucket(const MetricGroup& m, const BucketFacts& s) {
   m.Gauge("away", "Whether the bucket cannot be used.", !s.fault.empty());
   m.Gauge("room_bytes", "How much the packs on the local disk may take.", s.local_limit_bytes);
   m.Gauge("local_bytes", "Size of the packs on the local disk.", s.local_bytes);
-  m.Gauge("old_bytes", "Size of the blob files, whose chunks are moved into packs.", s.old_bytes);
   m.Gauge("packs", "Packs in the bucket.", s.packs);
   m.Gauge("bytes", "Size of the packs in the bucket.", s.bytes);
   m.Counter("writes_total", "Packs sent to the bucket.", s.writes);
@@ -210,7 +207,7 @@ void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
 
 // A log without alarms exports its two counts as 0, so that an alert rule always finds them.
 void AddAlarms(const MetricGroup& m, const NodeSnapshot& snapshot) {
-  const std::vector<Alarm> alarms = AlarmsForPrograms(NodeAlarms(snapshot));
+  const std::vector<Alarm> alarms = WorstFirst(NodeAlarms(snapshot));
   m.Gauge("healthy", "Whether /healthz answers 200.", !IsUnhealthy(alarms));
   std::map<std::pair<std::string, Condition>, uint64_t> counts;
   std::map<std::pair<std::string, Severity>, uint64_t> of_log;

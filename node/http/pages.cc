@@ -101,12 +101,11 @@ HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure) {
 }
 
 HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const PackageReader& packages) {
+  const PackageReader lists = packages.only_counts ? PackageReader() : packages;
   return {
       {"/", [=](const HttpQuery& query) { return RenderStatusPage(snapshot(), query, packages); }},
-      {"/package",
-       [=](const HttpQuery& query) { return RenderPackage(snapshot(), query, packages); }},
-      {"/report",
-       [=](const HttpQuery& query) { return RenderReport(snapshot(), query, packages); }},
+      {"/package", [=](const HttpQuery& query) { return RenderPackage(snapshot(), query, lists); }},
+      {"/report", [=](const HttpQuery& query) { return RenderReport(snapshot(), query, lists); }},
       {"/guide", RenderGuide},
       {"/runbook", RenderRunbook},
       {"/alarm", RenderAlarm},

@@ -51,6 +51,8 @@ struct PackageReader {
   TimedCalls* calls = nullptr;  // limits the time of the status page; null: it has no limit
   // Searches in the log give up at this time of the steady clock.
   int64_t until_ms = INT64_MAX;
+  // Nobody has logged in. The status page tells of an outage or a takeover, but lists no package.
+  bool only_counts = false;
   bool late = false;  // nothing is read, because the disk has not answered in time
 
   bool SeesAll() const { return account == nullptr || account->all; }

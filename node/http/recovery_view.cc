@@ -127,6 +127,7 @@ RecoveryText DescribeForReader(const LogAccess& access, const RecoveryAccount& a
   RecoveryText text = DescribeRecovery(account, labels, style);
   if (!access.reader.SeesAll())
     text.count += " " + Msg("Only the work units of this account are counted.");
+  if (access.reader.only_counts) text.list.clear();
   return text;
 }
 

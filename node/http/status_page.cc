@@ -64,7 +64,7 @@ class StatusPage : HtmlPage {
         reader_(reader),
         verdict_(VerdictOf(node, log, NodeAlarms(node))),
         access_(LogAccess::Open(node, reader, log)),
-        seen_(access_.ok() ? access_->Tenders() : access_.status()),
+        seen_(ListsPackages() ? access_->Tenders() : WhyNoPackages()),
         takeover_(access_.ok() ? TakeoverNews::Of(*access_) : TakeoverNews()) {
     if (!seen_.ok()) return;
     // The list is shared, so a package that may have lost a file is replaced by a changed copy.
@@ -79,8 +79,8 @@ class StatusPage : HtmlPage {
     Begin(
         verdict_.severity, access_.ok() ? access_->Office() : SiteName(log_),
         Say(MsgPattern("As of {}, as {} sees it"), {DatedTimestamp(now_us), SiteName(node_.node)}),
-        access_.ok() ? kSearchPackages : MsgPattern(), log_);
-    if (access_.ok() && AsksForPackages(*this)) {
+        ListsPackages() ? kSearchPackages : MsgPattern(), log_);
+    if (ListsPackages() && AsksForPackages(*this)) {
       ShortVerdict();
       PackagesSection(*access_, seen_, this);
       return End(NodeLine(node_, *this), reader_.account);
@@ -89,12 +89,12 @@ class StatusPage : HtmlPage {
     if (node_.outages) outages_ = node_.outages->Of(node_, log_, now_us - kUndisturbedUs);
     WholeVerdict();
     if (ForStaff()) StepsSection();
-    if (outage_) OutageSection(*access_, *outage_, this);
+    if (outage_ && ListsPackages()) OutageSection(*access_, *outage_, this);
     if (takeover_.found) TakeoverSection();
     if (ForStaff()) MonthAndChecks();
     SitesSection();
     if (ForStaff()) NotesSection();
-    if (access_.ok()) {
+    if (ListsPackages()) {
       PackagesSection(*access_, seen_, this);
       if (seen_.status().code() == Code::kTimeout && Asked("wait").empty()) LateDetails(this);
     } else {
@@ -107,7 +107,7 @@ class StatusPage : HtmlPage {
     if (ForStaff()) SourcesSection(node_, log_, this);
     EndDetails();
     Html("<nav>");
-    if (access_.ok()) LinkToStatement();
+    if (ListsPackages()) LinkToStatement();
     Link("runbook", {{"log", log_}}, Say(MsgPattern("Runbook")));
     Link("guide", {{"log", log_}}, Say(MsgPattern("Guide")));
     if (node_.logs.size() > 1) Link("./", {}, Say(MsgPattern("All offices")));
@@ -117,6 +117,11 @@ class StatusPage : HtmlPage {
 
  private:
   bool ForStaff() const { return reader_.account == nullptr; }
+  bool ListsPackages() const { return access_.ok() && !reader_.only_counts; }
+  Status WhyNoPackages() const {
+    return access_.ok() ? Status(Code::kDenied, Msg("packages are not shown here"))
+                        : access_.status();
+  }
 
   // As in `status`, the files that a takeover has lost get their own steps.
   void StepsSection() {
@@ -134,8 +139,6 @@ class StatusPage : HtmlPage {
     ChecksSection(node_, log_, access, /*with_disk=*/reader_.SeesAll(), this);
     Html("</div>\n");
   }
-
-  // Without the settings, nobody knows what an account may see.
 
   // The packages of the reader that `pick` chooses, the greatest value first.
   template <class Pick>
@@ -222,7 +225,7 @@ class StatusPage : HtmlPage {
       Paragraph(Say(MsgPattern("Nobody needs to upload anything again.")));
     if (!only_waits && (!ForStaff() || !calls.empty())) Calls(calls);
     Html("<nav>");
-    if (access_.ok() && verdict_.severity == Severity::kCritical) LinkToStatement();
+    if (ListsPackages() && verdict_.severity == Severity::kCritical) LinkToStatement();
     if (!verdict_.reasons.empty() && reader_.SeesAll()) {
       LinkToRunbook(RunbookOf(verdict_.reasons.front()), this);
     }
@@ -286,8 +289,10 @@ class StatusPage : HtmlPage {
       Paragraph(takeover_.Headline(*this));
       AccountInShort(taken_over_, this);
     }
-    LackingList(*access_, taken_over_, this);
-    LackingAfterTakeover();
+    if (ListsPackages()) {
+      LackingList(*access_, taken_over_, this);
+      LackingAfterTakeover();
+    }
     Paragraph(
         Say(MsgPattern("The takeover ended at {}. SPSE now runs in {} if the IT staff has started "
                        "it there. Ask them if it does not respond."),
@@ -460,7 +465,7 @@ class StatusPage : HtmlPage {
       ReloadSoon();
       LateDetails(this);
     } else {
-      Paragraph(Say(FailurePattern(access_.status())));
+      Paragraph(Say(FailurePattern(WhyNoPackages())));
     }
     EndSection();
   }

@@ -8,11 +8,9 @@
 
 #include "node/chunks/chunk_index.h"
 #include "node/migrate/format1.h"
-#include "node/migrate/from_copy.h"
 #include "node/migrate/owner.h"
 #include "node/migrate/steps.h"
 #include "node/migrate/swap.h"
-#include "node/migrate/unpack.h"
 #include "node/store/format.h"
 
 namespace kembar::migrate {
@@ -159,6 +157,12 @@ Status CheckNodeOf(const std::string& dir, const std::string& node) {
           Msg("nothing was changed; correct node.data")};
 }
 
+Status CheckNotRestoring(const std::string& dir) {
+  if (::access((dir + kRestoringFile).c_str(), F_OK) != 0) return {};
+  return {Code::kPrecondition, Msg("a restore into {} has not ended", {dir}),
+          Msg("type the command again: kembard --config FILE --restore DIR")};
+}
+
 Status PrepareStart(const std::string& dir) {
   RETURN_IF_ERROR(CheckNotRestoring(dir));
   if (IsSwapping(dir)) {
@@ -216,24 +220,6 @@ Status Migrate(const std::string& dir, const std::string& node,
                converts || has_steps ? Msg(" now. Start the node.")
                                      : Msg(" already. Nothing was changed.")}));
   }
-  return {};
-}
-
-Status MigrateBack(const std::string& dir, const std::function<void(const Msg& line)>& print) {
-  RETURN_IF_ERROR(CheckDirectoryOwner(dir));
-  const Part chunks = ChunksPart(dir);
-  if (!HoldsDatabase(chunks)) {
-    print(Msg("There is no store of documents in {}. Nothing was changed.", {dir}));
-    return {};
-  }
-  ASSIGN_OR_RETURN(const std::string format, ReadFormat(chunks));
-  RETURN_IF_ERROR(JudgeFormat(chunks, format));
-  RETURN_IF_ERROR(BecomeOwnerOf(dir));
-  ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));
-  RETURN_IF_ERROR(Unpack(chunks.dir));
-  print(
-      Msg("The documents in {} have format {} now. Install the older programs, and start the node.",
-          {dir, kChunksFormatWithoutPacks}));
   return {};
 }
 

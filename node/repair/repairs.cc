@@ -334,7 +334,7 @@ std::vector<std::string> Repairs::PeersOf(const ReplicaStatus& status) const {
   std::vector<std::string> peers;
   const MutexLock lock(&mutex_);
   for (const Member& node : status.control.config.Nodes()) {
-    if (able_.contains(node.name)) peers.push_back(node.name);
+    if (connected_.contains(node.name)) peers.push_back(node.name);
   }
   return peers;
 }
@@ -382,10 +382,10 @@ void Repairs::OnAnswer(const std::string& peer, const std::string& name,
 
 // ---- Other nodes -------------------------------------------------------------------------------
 
-void Repairs::PeerConnected(const std::string& peer, bool able) {
+void Repairs::PeerConnected(const std::string& peer) {
   {
     const MutexLock lock(&mutex_);
-    if (able) able_.insert(peer);
+    connected_.insert(peer);
     for (auto& [log, reports] : heard_) reports.erase(peer);  // it says again what still holds
   }
   thread_.Run([this] {
@@ -397,7 +397,7 @@ void Repairs::PeerConnected(const std::string& peer, bool able) {
 
 void Repairs::PeerDisconnected(const std::string& peer) {
   const MutexLock lock(&mutex_);
-  able_.erase(peer);
+  connected_.erase(peer);
 }
 
 void Repairs::Receive(const std::string& peer, const std::string& log, RepairMessage message) {
@@ -519,7 +519,7 @@ IndexRanges Repairs::LostRecords(const std::string& log) const {
 bool Repairs::IsLost(const std::string& peer, const std::string& log, uint64_t index) const {
   const MutexLock lock(&mutex_);
   const auto own = shown_.find(log);
-  return able_.contains(peer) && own != shown_.end() && own->second.records.Contains(index);
+  return connected_.contains(peer) && own != shown_.end() && own->second.records.Contains(index);
 }
 
 }  // namespace kembar

@@ -38,7 +38,6 @@ namespace kembar {
 
 using RepairMessage = std::variant<DamageReport, RecordRepairRequest, RecordRepairAnswer>;
 inline constexpr char kScrubFile[] = "/scrub";   // in the data directory
-inline constexpr uint32_t kRepairsProtocol = 2;  // the first one with these messages
 inline constexpr size_t kReportedPackagesMax = 200;
 // An answer ends with the frame that reaches this size. Records wait behind it on the link.
 inline constexpr size_t kRepairAnswerBytes = size_t{64} << 10;
@@ -67,8 +66,8 @@ class Repairs {
   void Start();
   void Stop();
 
-  // The links call these. A peer that is not `able` speaks a protocol without repairs.
-  void PeerConnected(const std::string& peer, bool able);
+  // The links call these.
+  void PeerConnected(const std::string& peer);
   void PeerDisconnected(const std::string& peer);
   void Receive(const std::string& peer, const std::string& log, RepairMessage message);
   // The scrub calls this with records that have failed its check.
@@ -157,7 +156,7 @@ class Repairs {
   bool has_evidence_ = true;  // copies of damaged files may be on the disk
 
   mutable Mutex mutex_;
-  std::set<std::string> able_ GUARDED_BY(mutex_);
+  std::set<std::string> connected_ GUARDED_BY(mutex_);
   std::map<std::string, Shown> shown_ GUARDED_BY(mutex_);
   std::map<std::string, std::map<std::string, DamageReport>> heard_ GUARDED_BY(mutex_);  // by log
   // Each log and peer has at most one request that waits for its answer here.

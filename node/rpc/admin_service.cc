@@ -29,7 +29,6 @@
 #include "proto/wire/signed_order.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/alarms/peers.h"
-#include "replicator/health/space/full_site.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -86,7 +85,7 @@ void AddAlarmsAndNotes(const NodeFacts& facts, v1::StatusResponse* out) {
   const size_t bytes_max =
       std::clamp<size_t>((size_t{1} << 20) / std::max<size_t>(facts.logs.size(), 1),
                          size_t{1} << 10, size_t{256} << 10);
-  for (Alarm& alarm : AlarmsForPrograms(NodeAlarms(facts))) {
+  for (Alarm& alarm : WorstFirst(NodeAlarms(facts))) {
     alarm.subjects = FewSubjects(alarm.subjects, bytes_max);
     ToProto(alarm, facts.node, out->add_alarms());
   }

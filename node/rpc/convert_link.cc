@@ -42,7 +42,7 @@ Status CheckNames(std::initializer_list<const std::string*> names) {
 
 // ---- Entries -----------------------------------------------------------------------------------
 
-void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
+void WriteEntries(const Entries& in, v1::Entries* out) {
   out->set_epoch(in.epoch);
   out->set_primary(in.primary);
   out->set_log_uuid(in.log_uuid);
@@ -62,34 +62,7 @@ void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
     }
     return;
   }
-  if (compress_from != 0 && batch.bytes >= compress_from) {
-    std::string plain;
-    plain.reserve(batch.bytes + batch.frames.size() * 5);
-    ByteWriter writer(&plain);
-    for (const std::string& frame : batch.frames) writer.Str(frame);
-    if (Compress(plain, out->mutable_frames_zstd())) return out->set_frames_bytes(plain.size());
-  }
   out->mutable_frames()->Assign(batch.frames.begin(), batch.frames.end());
-}
-
-Status DecompressFrames(const v1::Entries& in, FrameBatch* out) {
-  if (in.frames_size() != 0)
-    return {Code::kInvalid, Msg("frames and frames_zstd: only one may be set")};
-  const uint64_t size = in.frames_bytes();
-  if (size == 0 || size > kEntriesBytesMax) {
-    return {Code::kInvalid, Msg("frames_bytes: {}, must be 1 to {}", {size, kEntriesBytesMax})};
-  }
-  std::string plain;
-  RETURN_IF_ERROR(Decompress(in.frames_zstd(), size, &plain).Prepend(Msg("frames_zstd")));
-  ByteReader reader(plain);
-  while (!reader.AtEnd()) {
-    const std::string_view frame = reader.Str();
-    if (!reader.ok() || frame.size() < kFrameBytesMin) {
-      return {Code::kCorrupt, Msg("frames_zstd: the length of a frame is wrong")};
-    }
-    out->frames.emplace_back(frame);
-  }
-  return {};
 }
 
 // Records that the sender's disk has lost become empty frames, except for control records. `edge`
@@ -129,7 +102,6 @@ Status Read(v1::Entries* in, Entries* out) {
   RETURN_IF_ERROR(ReadDigest(in->root(), "root", &batch->root));
   batch->frames.reserve(static_cast<size_t>(in->frames_size()));
   for (std::string& frame : *in->mutable_frames()) batch->frames.push_back(std::move(frame));
-  if (!in->frames_zstd().empty()) RETURN_IF_ERROR(DecompressFrames(*in, batch.get()));
   if (in->has_lost()) RETURN_IF_ERROR(ReadGap(in->lost(), batch.get()));
   if (batch->frames.empty()) return {Code::kInvalid, Msg("frames: none")};
   for (const std::string& frame : batch->frames) {
@@ -438,16 +410,36 @@ Result<LinkPayload> ReadVerdicts(const v1::RevocationAnswer& in) {
   return LinkPayload(std::move(answer));
 }
 
+void Write(const Holding& m, v1::BlobHolding* to) {
+  to->set_known_to(m.known_to);
+  to->set_epoch(m.epoch);
+  to->mutable_missing()->Add(m.missing.begin(), m.missing.end());
+  for (const std::string& id : m.cancelled) to->add_cancelled(id);
+}
+
+void Write(const RevocationList& m, v1::RevocationList* to) {
+  to->set_id(m.id);
+  for (const Revocation& one : m.revocations) ToProto(one, to->add_revocations());
+  to->set_certificate(m.certificate);
+}
+
+void Write(const Refusal& m, v1::Refusal* to) {
+  to->set_why(static_cast<uint32_t>(m.why));
+  to->set_promised_epoch(m.promised_epoch);
+  to->set_promised_to(m.promised_to);
+  to->set_index(m.index);
+  to->set_text(m.text);
+}
+
 }  // namespace
 
-void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
-             v1::LinkMessage* out) {
+void ToProto(const std::string& log, LinkPayload payload, v1::LinkMessage* out) {
   out->Clear();
   out->set_log(log);
   const Overloaded write{
       [&](const Heartbeat& m) { Write(m, out->mutable_heartbeat()); },
       [&](const Position& m) { Write(m, out->mutable_position()); },
-      [&](const Entries& m) { WriteEntries(m, compress_from, out->mutable_entries()); },
+      [&](const Entries& m) { WriteEntries(m, out->mutable_entries()); },
       [&](const Ack& m) {
         v1::Ack* to = out->mutable_ack();
         to->set_epoch(m.epoch);
@@ -455,14 +447,7 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
         to->set_durable_index(m.durable_index);
         to->set_durable_root(BytesOf(m.durable_root));
       },
-      [&](const Refusal& m) {
-        v1::Refusal* to = out->mutable_refusal();
-        to->set_why(static_cast<uint32_t>(m.why));
-        to->set_promised_epoch(m.promised_epoch);
-        to->set_promised_to(m.promised_to);
-        to->set_index(m.index);
-        to->set_text(m.text);
-      },
+      [&](const Refusal& m) { Write(m, out->mutable_refusal()); },
       [&](const Fetch& m) {
         out->mutable_fetch()->set_epoch(m.epoch);
         out->mutable_fetch()->set_first_index(m.first_index);
@@ -483,13 +468,7 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
       [&](const blob::PieceAck& m) { out->set_blob_piece_ack(m.sent); },
       [&](const blob::DiskFull& m) { Write(m, out); },
       [&](const blob::Abandon& m) { Write(m, out); },
-      [&](const Holding& m) {
-        v1::BlobHolding* to = out->mutable_blob_holding();
-        to->set_known_to(m.known_to);
-        to->set_epoch(m.epoch);
-        to->mutable_missing()->Add(m.missing.begin(), m.missing.end());
-        for (const std::string& id : m.cancelled) to->add_cancelled(id);
-      },
+      [&](const Holding& m) { Write(m, out->mutable_blob_holding()); },
       [&](const SpotCheck& m) {
         v1::SpotCheck* to = out->mutable_spot_check();
         to->set_nonce(m.nonce);
@@ -498,12 +477,7 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
         to->set_proof(m.proof);
       },
       [&](const CheckpointMessage& m) { Write(m, out->mutable_checkpoint()); },
-      [&](const RevocationList& m) {
-        v1::RevocationList* to = out->mutable_revocation_list();
-        to->set_id(m.id);
-        for (const Revocation& one : m.revocations) ToProto(one, to->add_revocations());
-        to->set_certificate(m.certificate);
-      },
+      [&](const RevocationList& m) { Write(m, out->mutable_revocation_list()); },
       [&](const RevocationAnswer& m) {
         v1::RevocationAnswer* to = out->mutable_revocation_answer();
         to->set_id(m.id);
@@ -533,9 +507,6 @@ Status ParseFromPacket(const std::string& bytes, v1::LinkMessage* out) {
                        CountElements(&in, *v1::LinkMessage::descriptor(), &left);
   if (!has_few || !out->ParseFromString(bytes)) {
     return {Code::kInvalid, Msg("packet: a message is malformed, or has too many elements")};
-  }
-  if (out->more_size() != 0 || !out->entries().frames_zstd().empty()) {
-    return {Code::kInvalid, Msg("packet: a message is compressed twice, or carries others")};
   }
   return {};
 }

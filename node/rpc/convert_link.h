@@ -5,7 +5,7 @@
 // wrong field: kInvalid; kUnimplemented for what only a later version knows; kCorrupt when
 // compressed frames do not decompress.
 //
-// Thread-safety: pure functions. Compression keeps a context for each thread.
+// Thread-safety: pure functions.
 #pragma once
 
 #include <cstddef>
@@ -39,14 +39,11 @@ struct Ping {
 using LinkPayload = std::variant<Message, blob::Message, Holding, SpotCheck, Ping, RepairMessage,
                                  CheckpointMessage, RevocationList, RevocationAnswer>;
 
-// Entries of at least `compress_from` bytes are compressed if that helps; 0: never. A message that
-// names chunks carries its own log, which replaces `log`.
-void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
-             v1::LinkMessage* out);
+// A message that names chunks carries its own log, which replaces `log`.
+void ToProto(const std::string& log, LinkPayload payload, v1::LinkMessage* out);
 // For every body except hello. Frames are moved out of `in`.
 Result<LinkPayload> FromProto(v1::LinkMessage* in);
-// Parses a message that came in a packet, within the same limits as one that gRPC parses. It may
-// not be compressed a second time, and may not carry other messages.
+// Parses a message that came in a packet, within the same limits as one that gRPC parses.
 Status ParseFromPacket(const std::string& bytes, v1::LinkMessage* out);
 
 }  // namespace kembar

@@ -169,7 +169,7 @@ Status AccessGate::CheckAuthors(const grpc::ServerContextBase& call, const std::
     caller->may_append_as = [&may](const std::string& as) { return may(Right::kAppend, as); };
     caller->in_charge = [&] { return CheckInCharge(call, log); };
   }
-  // A note is judged like a put, because older readers may take it for one.
+  // A note is judged like a put, because a reader may take it for one.
   for (const Draft& draft : drafts) {
     const std::string_view package =
         draft.package.empty() ? kNoPackage : std::string_view(draft.package);

@@ -14,10 +14,6 @@
 namespace kembar {
 namespace {
 
-// Entries up to this size are converted at once, larger ones on a worker.
-constexpr size_t kLightBytes = size_t{64} << 10;
-constexpr size_t kCompressFromBytes = size_t{64} << 10;
-constexpr size_t kWriteMessagesMax = 1'000;
 constexpr auto kLastWordWait = std::chrono::milliseconds(1'000);
 
 // Estimates the memory that an answer takes while it waits.
@@ -30,15 +26,12 @@ size_t AnswerBytes(const blob::Message& answer) {
   return sizeof answer + std::visit(digests, answer) * sizeof(Digest);
 }
 
-bool IsCompressed(const v1::LinkMessage& in) { return !in.entries().frames_zstd().empty(); }
-
 // Finds the kind and the size of a message. Its `what` stays empty.
-template <class T>
-typename SendQueue<T>::Item ItemFor(const std::string& log, const LinkPayload& payload) {
+link::Sender::Queue::Item ItemFor(const std::string& log, const LinkPayload& payload) {
   if (const auto* message = std::get_if<Message>(&payload)) {
-    return SendQueue<T>::MakeItem(log, *message, {});
+    return link::Sender::Queue::MakeItem(log, *message, {});
   }
-  typename SendQueue<T>::Item item{.log = log};
+  link::Sender::Queue::Item item{.log = log};
   const auto* chunks = std::get_if<blob::Message>(&payload);
   if (std::get_if<blob::Piece>(chunks) != nullptr) {
     item.kind = SendKind::kChunkContent;
@@ -95,7 +88,7 @@ void LinkStream::Open() {
   OnTimer();
 }
 
-// An older peer's pings wait behind a large message, so the bytes of that message count instead.
+// On a slow link even one packet takes long, so its bytes count as a sign of life.
 // Mark sets the count of received bytes from which HasReceived measures.
 void LinkStream::WatchConnection() {
   lateness_.NoteRoundTrip(connection_->RoundTripUs());
@@ -130,7 +123,6 @@ void LinkStream::Close(const Status& why) {
   if (std::exchange(closed_, true)) return;
   why_ = why;
   SendGathered();
-  queue_ = Queue({});
   if (const auto endpoint = std::exchange(endpoint_, nullptr)) endpoint->Cut();
   // Whether a reason is still to be sent or read. A dialler gets one only if the peer has ended.
   const bool last_word = dialled() ? peer_ended_ : why.code() != Code::kTimeout;
@@ -149,7 +141,7 @@ void LinkStream::FinishWhenIdle() {
       const Status peer_status = FromGrpc(received_, dial_context_);
       Code code = peer_status.code();
       if (received_.error_code() == grpc::StatusCode::UNAUTHENTICATED) code = Code::kDenied;
-      // An older node sends only gRPC's code, which is the same for these two.
+      // Without Kembar's own code, gRPC's is the same for these two.
       if (code == Code::kNotPrimary) code = Code::kPrecondition;
       why_ = Status(code, Msg::Plain(received_.error_message())).Because(peer_status.cause());
     }
@@ -185,23 +177,14 @@ void LinkStream::BecomeLink(const v1::LinkHello& hello, std::shared_ptr<link::En
 
 void LinkStream::Send(const std::string& log, LinkPayload payload) {
   if (closed_ || !was_link()) return;
-  const size_t waiting_bytes =
-      endpoint_ ? endpoint_->sender().queue().entries_bytes() : queue_.entries_bytes();
+  const size_t waiting_bytes = endpoint_->sender().queue().entries_bytes();
   if (waiting_bytes == 0) logged_full_ = false;
   const bool entries = std::get_if<Entries>(std::get_if<Message>(&payload)) != nullptr;
-  bool added = false;
-  if (endpoint_) {
-    auto item = ItemFor<link::Sender::Encode>(log, payload);
-    item.what = [this, log, what = std::move(payload)]() mutable {
-      return Encode(log, std::move(what));
-    };
-    added = endpoint_->Add(std::move(item));
-  } else {
-    auto item = ItemFor<LinkPayload>(log, payload);
-    item.what = std::move(payload);
-    added = queue_.Add(std::move(item));
-  }
-  if (added) return WriteSoon();
+  auto item = ItemFor(log, payload);
+  item.what = [this, log, what = std::move(payload)]() mutable {
+    return Encode(log, std::move(what));
+  };
+  if (endpoint_->Add(std::move(item))) return WriteSoon();
   if (entries && !std::exchange(logged_full_, true)) {
     LogWarning("link_queue_full peer={} waiting_bytes={} entries=dropped", peer_, waiting_bytes);
   }
@@ -237,38 +220,10 @@ void LinkStream::WriteSoon() {
 
 // Begins the next write if there is one and none is under way.
 void LinkStream::WriteMore() {
-  if (!closed_ && !writing_) endpoint_ ? WritePacket() : WriteWholeMessages();
+  if (endpoint_ && !writing_) WritePacket();
 }
 
-void LinkStream::WriteWholeMessages() {
-  const bool catch_up_may_go = !queue_.has_catch_up() || RateAllows();
-  const Queue::Item* next = queue_.Next(catch_up_may_go);
-  if (next == nullptr) return;
-  writing_ = true;
-  // One write takes one large message, or many small ones. The kinds from kCatchUp on are bulk
-  // data, and may only begin a write.
-  std::vector<Queue::Item> items;
-  size_t bytes = 0;
-  do {
-    bytes += next->bytes;
-    if (next->kind == SendKind::kCatchUp) links_->rate_.Take(next->bytes, RateTime());
-    items.push_back(queue_.Take(*next));
-    next = queue_.Next(catch_up_may_go);
-  } while (next != nullptr && next->kind < SendKind::kCatchUp &&
-           bytes + next->bytes <= kLightBytes && items.size() < kWriteMessagesMax);
-  const bool heavy = items.front().has_records() && items.front().bytes > kLightBytes;
-  auto write = [this, items = std::move(items)]() mutable {
-    v1::LinkMessage message;
-    for (size_t i = 0; i < items.size(); ++i) {
-      ToProto(items[i].log, std::move(items[i].what), i == 0 ? kCompressFromBytes : 0,
-              i == 0 ? &message : message.add_more());
-    }
-    Write(message);
-  };
-  heavy ? links_->workers_.Run(Kept(std::move(write))) : write();
-}
-
-// A worker may call this too. No other write and no finish begins while writing_ is set.
+// No other write and no finish begins while writing_ is set.
 void LinkStream::Write(const v1::LinkMessage& message) {
   void* const tag = Then([this](bool ok) { WriteDone(ok); });
   dialled() ? dialled_->Write(message, tag) : accepted_.Write(message, tag);
@@ -296,32 +251,21 @@ void LinkStream::OnRead(bool ok) {
   peer_ended_ = !ok;
   heard_ms_ = MonoMs();
   if (!ok) Close({Code::kUnavailable, Msg("the peer ended the link")});
-  // The limit of the inbox holds only if one read brings at most one large message.
-  if (static_cast<size_t>(in_.more_size()) >= kWriteMessagesMax ||
-      std::any_of(in_.more().begin(), in_.more().end(), IsCompressed)) {
-    Close({Code::kInvalid, Msg("more: too many messages, or a compressed one")});
-  }
-  if (closed_ || !was_link()) {
-    const auto take = [this](const Status& saved) {
-      if (!saved.ok()) Close(saved);
-      TakeAll(Status(Code::kInvalid, Msg("the stream is not a link")));
-    };
-    const bool waits = !closed_ && in_.has_hello() &&
-                       links_->SavesIdentity({shared_from_this(), this}, in_.hello(), Kept(take));
-    if (!waits) take({});
-    return;
-  }
   if (endpoint_ && in_.has_packet()) return TakePacket();
-  if (!IsCompressed(in_)) return TakeAll(FromProto(&in_));
-  links_->workers_.Run(Kept(
-      [this] { Later([this, first = FromProto(&in_)]() mutable { TakeAll(std::move(first)); }); }));
+  if (was_link() || !in_.has_hello())
+    Close({Code::kInvalid, Msg("the first message must be hello, and all others packets")});
+  const auto take = [this](const Status& saved) {
+    if (!saved.ok()) Close(saved);
+    TakeHello();
+  };
+  if (closed_ || !links_->SavesIdentity({shared_from_this(), this}, in_.hello(), Kept(take)))
+    take({});
 }
 
-// Handles in_ and the messages in its `more`. `first` is the body of in_.
-void LinkStream::TakeAll(Result<LinkPayload> first) {
-  Take(in_, std::move(first));
-  for (v1::LinkMessage& message : *in_.mutable_more()) {
-    if (!closed_) Take(message, FromProto(&message));
+void LinkStream::TakeHello() {
+  if (!closed_) {
+    const Status admitted = links_->OnHello({shared_from_this(), this}, in_.hello());
+    if (!admitted.ok()) Close(admitted);
   }
   reading_ = false;
   ReadMore();
@@ -354,16 +298,7 @@ bool LinkStream::MaySpeak(const std::string& log) {
   return false;
 }
 
-void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) {
-  if (closed_) return;
-  if (!was_link()) {
-    if (!message.has_hello())
-      return Close({Code::kInvalid, Msg("the first message must be hello")});
-    const Status admitted = links_->OnHello({shared_from_this(), this}, message.hello());
-    if (!admitted.ok()) Close(admitted);
-    return;
-  }
-  const std::string& log = message.log();
+void LinkStream::Take(const std::string& log, Result<LinkPayload> read) {
   if (!MaySpeak(log)) return;
   if (!read.ok()) {
     const Status bad = read.status().Prepend(Msg("message of log {}", {log}));
@@ -377,7 +312,7 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
   } else {
     if (auto* entries = std::get_if<Entries>(std::get_if<Message>(&*read))) Count(entries);
     if (auto* position = std::get_if<Position>(std::get_if<Message>(&*read))) {
-      position->overtook = endpoint_ && endpoint_->sender().Overtook(log);
+      position->overtook = endpoint_->sender().Overtook(log);
     }
     if (auto* list = std::get_if<RevocationList>(&*read)) {
       const auto connection = dialled() ? dial_context_.auth_context() : context.auth_context();

@@ -4,9 +4,8 @@
 //
 // A message about a log that the peer may not replicate is dropped.
 //
-// If both nodes speak protocol 3, a link::Endpoint makes packets of the messages, and decides when
-// they leave (link_stream_packets.cc). An older peer gets whole messages, in the order of
-// SendQueue. The node's rate limit delays only records for mirrors that catch up.
+// A link::Endpoint makes packets of the messages, and decides when they leave
+// (link_stream_packets.cc). The node's rate limit delays only records for mirrors that catch up.
 //
 // Thread-safety: only the server's loop uses it.
 #pragma once
@@ -18,7 +17,6 @@
 #include "node/connection/tcp_connection.h"
 #include "node/rpc/links.h"
 #include "node/service/clock.h"
-#include "replicator/core/send_queue.h"
 #include "replicator/link/endpoint.h"
 #include "replicator/link/lateness.h"
 #include "replicator/link/ping_pace.h"
@@ -35,8 +33,7 @@ class LinkStream final : public AsyncCall {
   void Begin() override;
   void OnCancel() override { Close({Code::kCancelled, Msg("the peer is gone or ended the link")}); }
 
-  // The peer's hello was accepted. Before this, Send drops its messages. `endpoint` is null
-  // if the peer speaks an older protocol.
+  // The peer's hello was accepted. Before this, Send drops its messages.
   void BecomeLink(const v1::LinkHello& hello, std::shared_ptr<link::Endpoint> endpoint);
   void Send(const std::string& log, LinkPayload payload);
   // Ends the stream. If there are several reasons, the first one counts.
@@ -55,8 +52,6 @@ class LinkStream final : public AsyncCall {
   int64_t ClocksApartMs() const;
 
  private:
-  using Queue = SendQueue<LinkPayload>;
-
   void Open();
   void OnTimer();
   void WatchConnection();
@@ -68,7 +63,6 @@ class LinkStream final : public AsyncCall {
   void WriteAt(int64_t mono_us);
   void WriteSoon();
   void WriteMore();
-  void WriteWholeMessages();
   std::string Encode(const std::string& log, LinkPayload payload);
   void WritePacket();
   void Write(const v1::LinkMessage& message);
@@ -83,8 +77,8 @@ class LinkStream final : public AsyncCall {
   void SendGathered();
   void TakeMessages();
   void RefusePackets(const Status& why);
-  void TakeAll(Result<LinkPayload> first);
-  void Take(const v1::LinkMessage& message, Result<LinkPayload> read);
+  void TakeHello();
+  void Take(const std::string& log, Result<LinkPayload> read);
   bool MaySpeak(const std::string& log);
   void Count(Entries* entries);
 
@@ -108,9 +102,8 @@ class LinkStream final : public AsyncCall {
   bool peer_ended_ = false;
   size_t inbox_bytes_ = 0;
 
-  std::shared_ptr<link::Endpoint> endpoint_;  // null: the peer is older, or the stream is closed
+  std::shared_ptr<link::Endpoint> endpoint_;  // null: the stream is no link yet, or is closed
   uint64_t pieces_left_to_ = 0;  // blob::Piece::sent of the last piece that the next packet begins
-  Queue queue_{{}};              // only for an older peer
   bool writing_ = false;         // a message is being encoded or written
   bool logged_full_ = false;     // a full queue was logged; reset when the queue is empty
   int64_t write_at_us_ = INT64_MAX;  // a timer will call WriteMore then

@@ -19,7 +19,6 @@ constexpr size_t kTakenAtOnceBytes = size_t{2} << 20;
 
 // ---- Out ---------------------------------------------------------------------------------------
 
-// The endpoint compresses the message, so ToProto must not.
 std::string LinkStream::Encode(const std::string& log, LinkPayload payload) {
   if (const auto* piece = std::get_if<blob::Piece>(std::get_if<blob::Message>(&payload))) {
     pieces_left_to_ = piece->sent;
@@ -28,7 +27,7 @@ std::string LinkStream::Encode(const std::string& log, LinkPayload payload) {
   if (entries != nullptr && entries->catch_up)
     links_->rate_.Take(entries->batch->bytes, RateTime());
   v1::LinkMessage message;
-  ToProto(log, std::move(payload), /*compress_from=*/0, &message);
+  ToProto(log, std::move(payload), &message);
   return message.SerializeAsString();
 }
 
@@ -109,7 +108,7 @@ void LinkStream::TakeMessages() {
     } else {
       parsed = next.status();
     }
-    parsed.ok() ? Take(message, FromProto(&message)) : RefusePackets(parsed);
+    parsed.ok() ? Take(message.log(), FromProto(&message)) : RefusePackets(parsed);
   }
   reading_ = false;
   // Even if the packet needs no answer, its acknowledgements may have opened the window.

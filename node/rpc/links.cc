@@ -373,9 +373,7 @@ Status Links::CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& he
 // What was under way goes on only with the same run of the peer's program.
 void Links::RenewEndpoint(Peer* peer, const v1::LinkHello& hello) {
   if (std::exchange(peer->endpoint_run, hello.run()) != hello.run()) peer->endpoint.reset();
-  if (ReleaseOf(hello).newest_protocol < kPacketsProtocol) {
-    peer->endpoint.reset();
-  } else if (!peer->endpoint) {
+  if (!peer->endpoint) {
     peer->endpoint = std::make_shared<link::Endpoint>(std::make_unique<LinkCodec>(), MonoUs());
   }
 }

@@ -165,7 +165,6 @@ class Links final : public v1::Replication::AsyncService {
   const std::string run_ = RandomUuid();  // tells two programs with copies of one directory apart
   RpcServer* const server_;
   Engine* const engine_;
-  Workers workers_{"kembar-link", 2};
   Workers disk_{"kembar-peers", 1};
   std::stop_source stop_probes_;
   Workers probes_{"kembar-probe", 1};

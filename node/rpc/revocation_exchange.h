@@ -31,7 +31,7 @@ class RevocationExchange {
   // Call it once a second.
   void Poll();
 
-  // `listens`: the peer has a link now, and speaks kRevocationsProtocol.
+  // `listens`: the peer has a link now.
   void OnLink(const std::string& peer, bool listens);
   void Receive(const std::string& peer, RevocationList list);
   void Receive(const std::string& peer, RevocationAnswer answer);

@@ -66,13 +66,13 @@ size_t SkipTomlText(std::string_view text, size_t at) {
   return text.size();
 }
 
+// A file, or the log's copy of one, may still have these. They are ignored.
+constexpr std::string_view kRemovedKeys[] = {"references_every_s"};
+
 // Finds what the TOML library would not survive or not explain. It descends into each part of a
 // key such as "a.b.c" by recursion, and has no limit for them.
 Status CheckTomlSigns(std::string_view text, const std::string& file) {
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
-    return {Code::kInvalid, Msg("{}: not TOML: it is UTF-16 text", {file}),
-            Msg("save it as UTF-8")};
-  }
+  RETURN_IF_ERROR(TextOfFile(text).status().Prepend(Msg::Plain(file)));
   size_t dots = 0;
   size_t brackets = 0;
   for (size_t at = 0; at < text.size();) {
@@ -291,7 +291,7 @@ Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
   std::vector<std::string_view> known(std::from_range,
                                       std::views::transform(keys, &ConfigKey::name));
   for (const auto& [name, text] : Texts()) {
-    if (!std::ranges::contains(known, name)) {
+    if (!std::ranges::contains(known, name) && !std::ranges::contains(kRemovedKeys, name)) {
       return Error(name, Msg("unknown key"), DidYouMean(name, known));
     }
   }

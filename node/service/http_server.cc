@@ -1,51 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/http_server.h"
 
-#include <poll.h>
-#include <sys/socket.h>
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <microhttpd.h>
+#include <netinet/in.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <vector>
+#include <array>
+#include <ranges>
+#include <utility>
 
-#include "node/service/clock.h"
-#include "node/service/refusals.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/join.h"
 
 namespace kembar {
 namespace {
 
-constexpr size_t kClientsMax = 64;
-constexpr size_t kRequestBytesMax = size_t{8} << 10;
-constexpr int64_t kRequestMs = 5'000;
-constexpr int64_t kAnswerMs = 30'000;
-constexpr int64_t kLastAnswersMs = 1'000;
+constexpr unsigned kBrowsersMax = 256;
+constexpr unsigned kBrowsersOfAddressMax = 64;
+constexpr unsigned kBrowserIdleSeconds = 15;
+constexpr size_t kFormBytesMax = 4'096;
+constexpr char kTlsVersions[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA";
 
-// Decodes one name or value of a query such as "?lang=id&log=tebo".
+// Decodes one name or value of a form.
 std::string Decode(std::string_view text) {
   std::string plain(text);
   std::replace(plain.begin(), plain.end(), '+', ' ');
   return PercentToBytes(plain);
 }
 
-HttpAnswer Refuse(int status, const std::string& why) {
-  return {.body = std::to_string(status) + ": " + why + "\n", .status = status};
-}
-
-HttpAnswer Find(const HttpPages& pages, std::string_view target) {
-  const size_t question = std::min(target.find('?'), target.size());
-  const std::string path(target.substr(0, question));
-  const auto page = pages.find(path);
-  if (page != pages.end()) {
-    return page->second(ParseQuery(target.substr(std::min(question + 1, target.size()))));
-  }
-  std::string known;
-  for (const auto& [name, unused] : pages) known += (known.empty() ? "" : ", ") + name;
-  return Refuse(404, "nothing at " + path + "; there are " + known);
-}
-
-}  // namespace
-
+// Reads the fields of a form: "lang=id&log=tebo".
 HttpQuery ParseQuery(std::string_view text) {
   HttpQuery query;
   while (!text.empty()) {
@@ -58,90 +43,138 @@ HttpQuery ParseQuery(std::string_view text) {
   return query;
 }
 
-std::string AnswerHttp(const HttpPages& pages, std::string_view request) {
-  const std::string_view line = request.substr(0, request.find('\r'));
-  const size_t target = std::min(line.find(' ') + 1, line.size());
-  const size_t end = std::min(line.find(' ', target), line.size());
-  const std::string_view method = line.substr(0, target);
-  const bool head = method == "HEAD ";
-  HttpAnswer answer;
-  if (request.size() > kRequestBytesMax) {
-    answer = Refuse(431, "the request is too long");
-  } else if (method != "GET " && !head) {
-    answer = Refuse(405, "only GET and HEAD are answered");
+// One person has a whole network of IPv6, so its addresses count as one.
+std::string BrowserAddress(MHD_Connection* connection) {
+  const sockaddr* const peer =
+      MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  if (peer->sa_family == AF_INET) {
+    ::inet_ntop(AF_INET, &reinterpret_cast<const sockaddr_in*>(peer)->sin_addr, text.data(),
+                text.size());
   } else {
-    answer = Find(pages, line.substr(target, end - target));
+    in6_addr address = reinterpret_cast<const sockaddr_in6*>(peer)->sin6_addr;
+    if (!IN6_IS_ADDR_V4MAPPED(&address)) std::fill_n(address.s6_addr + 8, 8, uint8_t{0});
+    ::inet_ntop(AF_INET6, &address, text.data(), text.size());
   }
-  return "HTTP/1.1 " + std::to_string(answer.status) + " \r\nContent-Type: " + answer.type +
-         "\r\nContent-Length: " + std::to_string(answer.body.size()) +
-         "\r\nConnection: close\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n"
-         "Content-Security-Policy: default-src 'none'; style-src 'unsafe-inline'\r\n\r\n" +
-         (head ? "" : answer.body);
+  return text.data();
 }
 
-// `events` has the clients in their order, then the stop signal, then the listening socket. After
-// the signal, poll ignores the last two (fd -1), and begun answers may drain until `end_ms`.
-void HttpServer::Run() {
-  int64_t end_ms = INT64_MAX;
-  while (end_ms == INT64_MAX || (!clients_.empty() && MonoMs() < end_ms)) {
-    std::vector<pollfd> events;
-    for (const Client& client : clients_) {
-      const short wanted = client.answer.empty() ? POLLIN : POLLOUT;
-      events.push_back({.fd = client.fd.get(), .events = wanted, .revents = 0});
+HttpQuery RequestValues(MHD_Connection* connection, MHD_ValueKind kind) {
+  HttpQuery values;
+  const auto add = [](void* all, MHD_ValueKind, const char* name, const char* value) {
+    static_cast<HttpQuery*>(all)->emplace(name, value == nullptr ? "" : value);
+    return MHD_YES;
+  };
+  MHD_get_connection_values(connection, kind, add, &values);
+  return values;
+}
+
+bool IsFromOtherSite(MHD_Connection* connection) {
+  const auto header = [connection](const char* name) {
+    const char* const value = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+    return std::string(value == nullptr ? "" : value);
+  };
+  const std::string site = header("Sec-Fetch-Site"), origin = header("Origin");
+  if (!site.empty()) return site != "same-origin" && site != "none";
+  return !origin.empty() && origin != "https://" + header("Host");
+}
+
+MHD_Result SendToBrowser(MHD_Connection* connection, WebAnswer answer) {
+  const std::unique_ptr<MHD_Response, decltype(&MHD_destroy_response)> response(
+      MHD_create_response_from_buffer(answer.body.size(), answer.body.data(),
+                                      MHD_RESPMEM_MUST_COPY),
+      MHD_destroy_response);
+  if (!response) return MHD_NO;
+  answer.headers.insert(
+      {{"Content-Type", answer.type},
+       {"Cache-Control", "no-store"},
+       {"X-Content-Type-Options", "nosniff"},
+       {"Referrer-Policy", "same-origin"},
+       {"Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'"}});
+  for (const auto& [name, value] : answer.headers) {
+    if (MHD_add_response_header(response.get(), name.c_str(), value.c_str()) != MHD_YES) {
+      return MHD_NO;
     }
-    const bool stopping = end_ms != INT64_MAX;
-    events.push_back({.fd = stopping ? -1 : stop_.get(), .events = POLLIN, .revents = 0});
-    events.push_back({.fd = stopping ? -1 : socket_.fd().get(), .events = POLLIN, .revents = 0});
-    ::poll(events.data(), events.size(), clients_.empty() ? -1 : 100);
-    size_t next = 0;
-    std::erase_if(clients_, [&](Client& client) {
-      const bool ready = events[next++].revents != 0;
-      if (ready && !Serve(&client)) return true;
-      const bool late = MonoMs() > client.until_ms;
-      if (late) ReportRefusal(RefusalKind::kHttp, client.address, "it is too slow");
-      return late;
-    });
-    if (events.back().revents != 0) Accept();
-    if (events[events.size() - 2].revents == 0) continue;
-    end_ms = MonoMs() + kLastAnswersMs;
-    std::erase_if(clients_, [](const Client& client) { return client.answer.empty(); });
   }
-  clients_.clear();
+  return MHD_queue_response(connection, static_cast<unsigned>(answer.status), response.get());
 }
 
-void HttpServer::Accept() {
-  std::string address;
-  const int fd = socket_.Accept(&address);
-  if (fd < 0) return;
-  if (clients_.size() >= kClientsMax) {
-    ReportRefusal(RefusalKind::kHttp, clients_.front().address, "there are too many clients");
-    clients_.pop_front();
+// libmicrohttpd calls this after the headers, for each part of the body, and then once more.
+MHD_Result OnBrowserRequest(void* handler, MHD_Connection* connection, const char* path,
+                            const char* method, const char* /*version*/, const char* part,
+                            size_t* part_bytes, void** state) {
+  const std::string_view verb = method;
+  if (*state == nullptr) {
+    *state = new std::string;
+    if (verb == "GET" || verb == "HEAD" || verb == "POST") return MHD_YES;
+    return SendToBrowser(connection, {{.body = "405\n", .status = 405}, {{"Allow", "GET, POST"}}});
   }
-  clients_.push_back({.fd = Fd(fd), .address = address, .until_ms = MonoMs() + kRequestMs});
+  std::string& body = *static_cast<std::string*>(*state);
+  if (*part_bytes > 0) {
+    body.append(part, std::exchange(*part_bytes, 0));
+    return body.size() <= kFormBytesMax ? MHD_YES : MHD_NO;
+  }
+  const HttpQuery cookies = RequestValues(connection, MHD_COOKIE_KIND);
+  const WebRequest request{.post = verb == "POST",
+                           .path = path,
+                           .query = RequestValues(connection, MHD_GET_ARGUMENT_KIND),
+                           .form = ParseQuery(body),
+                           .cookies = {cookies.begin(), cookies.end()},
+                           .address = BrowserAddress(connection),
+                           .from_other_site = IsFromOtherSite(connection)};
+  return SendToBrowser(connection, (*static_cast<WebHandler*>(handler))(request));
 }
 
-bool HttpServer::Serve(Client* client) const {
-  char bytes[4'096];
-  if (client->answer.empty()) {
-    const ssize_t got = ::recv(client->fd.get(), bytes, sizeof bytes, 0);
-    if (got <= 0) return got < 0 && errno == EAGAIN;
-    client->request.append(bytes, static_cast<size_t>(got));
-    const bool whole = client->request.find("\r\n\r\n") != std::string::npos;
-    if (!whole && client->request.size() <= kRequestBytesMax) return true;
-    client->answer = AnswerHttp(pages_, client->request);
-    client->until_ms = MonoMs() + kAnswerMs;
-  }
-  const std::string_view left = std::string_view(client->answer).substr(client->sent);
-  const ssize_t sent = ::send(client->fd.get(), left.data(), left.size(), MSG_NOSIGNAL);
-  if (sent < 0) return errno == EAGAIN;
-  client->sent += static_cast<size_t>(sent);
-  return client->sent < client->answer.size();
+void OnBrowserRequestEnd(void* /*unused*/, MHD_Connection* /*connection*/, void** state,
+                         MHD_RequestTerminationCode /*why*/) {
+  delete static_cast<std::string*>(std::exchange(*state, nullptr));
+}
+
+}  // namespace
+
+WebHandler HandlerOfPages(HttpPages pages) {
+  return [pages = std::move(pages)](const WebRequest& request) -> WebAnswer {
+    if (request.post) return {{.body = "405\n", .status = 405}, {{"Allow", "GET"}}};
+    const auto page = pages.find(request.path);
+    if (page != pages.end()) return {page->second(request.query)};
+    const std::vector<std::string> known(std::from_range, std::views::keys(pages));
+    return {{.body = "404: nothing at " + request.path + "; there are " + Join(known, ", ") + "\n",
+             .status = 404}};
+  };
+}
+
+Result<std::unique_ptr<HttpServer>> HttpServer::Start(const ListeningSocket& socket,
+                                                      WebHandler handler, std::string certificate,
+                                                      std::string key) {
+  auto server = std::make_unique<HttpServer>();
+  server->handler_ = std::move(handler);
+  server->address_ = socket.address();
+  server->certificate_ = std::move(certificate);
+  server->key_ = std::move(key);
+  const bool tls = !server->certificate_.empty();
+  std::array<MHD_OptionItem, 4> of_tls = {
+      {{MHD_OPTION_HTTPS_MEM_CERT, 0, server->certificate_.data()},
+       {MHD_OPTION_HTTPS_MEM_KEY, 0, server->key_.data()},
+       {MHD_OPTION_HTTPS_PRIORITIES, 0, const_cast<char*>(kTlsVersions)},
+       {MHD_OPTION_END, 0, nullptr}}};
+  Fd fd(::fcntl(socket.fd().get(), F_DUPFD_CLOEXEC, 0));
+  if (!fd.ok())
+    return Status(Code::kIo, Msg("cannot listen on {}: no descriptor is left", {socket.address()}));
+  // The library closes the descriptor, even if it cannot start.
+  server->daemon_ = MHD_start_daemon(
+      MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
+          (tls ? MHD_USE_TLS | MHD_USE_THREAD_PER_CONNECTION : 0),
+      0, nullptr, nullptr, OnBrowserRequest, &server->handler_, MHD_OPTION_LISTEN_SOCKET,
+      fd.Release(), MHD_OPTION_ARRAY, tls ? &of_tls.front() : &of_tls.back(),
+      MHD_OPTION_CONNECTION_LIMIT, kBrowsersMax, MHD_OPTION_PER_IP_CONNECTION_LIMIT,
+      kBrowsersOfAddressMax, MHD_OPTION_CONNECTION_TIMEOUT, kBrowserIdleSeconds,
+      MHD_OPTION_NOTIFY_COMPLETED, OnBrowserRequestEnd, nullptr, MHD_OPTION_END);
+  if (server->daemon_ != nullptr) return server;
+  return Status(Code::kIo, Msg("the web server at {} does not start", {socket.address()}));
 }
 
 void HttpServer::Stop() {
-  if (!thread_.joinable()) return;
-  Signal(stop_);
-  thread_.join();
+  if (daemon_ != nullptr) MHD_stop_daemon(std::exchange(daemon_, nullptr));
 }
 
 }  // namespace kembar

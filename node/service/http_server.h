@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// http_server.h — answers GET requests for a few pages, over plain HTTP.
+// http_server.h — serves all pages and metrics, with libmicrohttpd.
 //
-// One thread serves all clients, so a slow one holds up nobody. A request must arrive within 5
-// seconds, and has at most 8 KiB. When there are more than 64 clients, the oldest is dropped.
+// A slow client holds up nobody. There are at most 256 connections, and 64 from one address. One
+// that is idle for 15 seconds is closed.
+//
+// Thread-safety: one thread starts and destroys a server.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
-#include <thread>
-#include <utility>
 
 #include "node/service/listener.h"
+
+struct MHD_Daemon;
 
 namespace kembar {
 
@@ -25,47 +25,46 @@ struct HttpAnswer {
 };
 // The parameters of a request: "?lang=id".
 using HttpQuery = std::multimap<std::string, std::string>;
-// Reads "lang=id&log=tebo": a query, or the fields of a form.
-HttpQuery ParseQuery(std::string_view text);
-// The function that answers each path. The server's thread calls them.
+// The function that answers each path.
 using HttpPages = std::map<std::string, std::function<HttpAnswer(const HttpQuery&)>>;
 
 // The type of a page of metrics.
 inline constexpr char kMetricsType[] = "text/plain; version=0.0.4; charset=utf-8";
 
-// Returns the bytes that answer a request: "GET /page?lang=id HTTP/1.1" and so on.
-std::string AnswerHttp(const HttpPages& pages, std::string_view request);
+struct WebRequest {
+  bool post = false;  // false: GET or HEAD
+  std::string path = {};
+  HttpQuery query = {};
+  HttpQuery form = {};  // the fields of a POST
+  std::map<std::string, std::string> cookies = {};
+  std::string address = {};      // of the client; for IPv6, its network of 64 bits
+  bool from_other_site = false;  // the browser says that a page of another origin has sent it
+};
+struct WebAnswer : HttpAnswer {
+  std::map<std::string, std::string> headers = {};
+};
+using WebHandler = std::function<WebAnswer(const WebRequest&)>;
+
+// Answers GET and HEAD with these pages. An unknown path gets their list.
+WebHandler HandlerOfPages(HttpPages pages);
 
 class HttpServer {
  public:
-  HttpServer(ListeningSocket socket, HttpPages pages)
-      : socket_(std::move(socket)), pages_(std::move(pages)), thread_([this] { Run(); }) {}
+  // Without a certificate, it speaks plain HTTP, and one thread calls the handler. With one, each
+  // connection has a thread, so a slow page holds up nobody either. Both texts are PEM.
+  static Result<std::unique_ptr<HttpServer>> Start(const ListeningSocket& socket,
+                                                   WebHandler handler, std::string certificate = {},
+                                                   std::string key = {});
   ~HttpServer() { Stop(); }
 
-  // Answers the requests that have arrived, then closes. It may be called again.
+  // Waits for the handlers that run. It may be called again.
   void Stop();
-  const std::string& address() const { return socket_.address(); }
+  const std::string& address() const { return address_; }
 
  private:
-  struct Client {
-    Fd fd;
-    std::string address;
-    int64_t until_ms = 0;
-    std::string request;
-    std::string answer;  // empty: the request has not arrived yet
-    size_t sent = 0;     // how many bytes of the answer were sent
-  };
-
-  void Run();
-  void Accept();
-  // Returns false when the client is finished or has gone.
-  bool Serve(Client* client) const;
-
-  ListeningSocket socket_;
-  const HttpPages pages_;
-  const Fd stop_ = MakeSignal();
-  std::deque<Client> clients_;  // the oldest first
-  std::thread thread_;
+  WebHandler handler_;
+  std::string address_, certificate_, key_;
+  MHD_Daemon* daemon_ = nullptr;
 };
 
 }  // namespace kembar

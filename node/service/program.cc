@@ -32,18 +32,6 @@ Result<std::string> ReadProgramOutput(const Fd& file, const std::string& name) {
   return Status(Code::kIo, Msg("the output of {} is not readable, or above 256 MiB", {name}));
 }
 
-// Returns a file without a name. It is in memory, unless the kernel is older than Linux 3.17.
-Result<Fd> MakeOutputFile() {
-  if (Fd memory(memfd_create("output", MFD_CLOEXEC)); memory.ok()) {
-    return Result<Fd>(std::move(memory));
-  }
-  const char* const folder = std::getenv("TMPDIR");
-  std::string path = std::string(folder == nullptr ? "/tmp" : folder) + "/kembar-output-XXXXXX";
-  Fd file(mkostemp(path.data(), O_CLOEXEC));
-  if (file.ok() && unlink(path.c_str()) == 0) return Result<Fd>(std::move(file));
-  return Status(Code::kIo, Msg("cannot create {}: {}", {path, ErrnoMsg(errno)}));
-}
-
 }  // namespace
 
 ProcessUse ReadProcessUse() {
@@ -113,8 +101,9 @@ Result<ProgramEnd> RunProgram(Program program, const std::stop_token& stop) {
   const Awaiting awaiting(Awaited::kProgram, program.argv[0]);
   const std::stop_token end_it = stop.stop_possible() ? stop : StopOfCheck();
   // Files, because a program would wait when a pipe is full.
-  ASSIGN_OR_RETURN(const Fd output, MakeOutputFile());
-  ASSIGN_OR_RETURN(const Fd errors, MakeOutputFile());
+  const Fd output(memfd_create("output", MFD_CLOEXEC)), errors(memfd_create("errors", MFD_CLOEXEC));
+  if (!output.ok() || !errors.ok())
+    return Status(Code::kIo, Msg("cannot create {}: {}", {"memfd", ErrnoMsg(errno)}));
   program.output = output.get();
   program.errors = errors.get();
   ASSIGN_OR_RETURN(const pid_t child, StartProgram(program));

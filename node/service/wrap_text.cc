@@ -4,17 +4,13 @@
 #include <algorithm>
 #include <vector>
 
+#include "replicator/base/utf8.h"
 #include "replicator/text/commands_in_text.h"
 
 namespace kembar {
 namespace {
 
 constexpr size_t kHelpTextColumn = 30;
-
-size_t CharactersIn(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(
-      text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
-}
 
 // `head` begins the first line. The others begin with `indent` blanks.
 std::string WrapOneLine(std::string_view head, std::string_view text, size_t indent,
@@ -34,19 +30,19 @@ std::string WrapOneLine(std::string_view head, std::string_view text, size_t ind
     // The sentence goes on after this command, so it gets a line of its own.
     const bool enclosed = offered && piece.back().ends_with(';');
     size_t width = 0;
-    for (const std::string_view word : piece) width += CharactersIn(word);
-    if (has_word && (enclosed || after_command || CharactersIn(line) + width > columns))
+    for (const std::string_view word : piece) width += DisplayWidth(word);
+    if (has_word && (enclosed || after_command || DisplayWidth(line) + width > columns))
       next_line("", piece.size() > 1 ? 2 : 0);
     after_command = enclosed;
     for (size_t i = 0; i < piece.size(); ++i) {
       // `width` is what is left of the piece. A command is broken only if that rest does not fit,
       // and then before the first word that leaves no space for " \".
       const size_t backslash = i + 1 < piece.size() ? 2 : 0;
-      const bool overflows = CharactersIn(line) + width - (has_word ? 0 : 1) > columns;
-      if (i > 0 && overflows && CharactersIn(line) + CharactersIn(piece[i]) + backslash > columns) {
+      const bool overflows = DisplayWidth(line) + width - (has_word ? 0 : 1) > columns;
+      if (i > 0 && overflows && DisplayWidth(line) + DisplayWidth(piece[i]) + backslash > columns) {
         next_line(" \\", 4);
       }
-      width -= CharactersIn(piece[i]);
+      width -= DisplayWidth(piece[i]);
       line += has_word ? piece[i] : piece[i].substr(piece[i].find_first_not_of(' '));
       has_word = true;
     }
@@ -83,7 +79,7 @@ std::string WrapLines(std::string_view text, size_t columns, bool help) {
     end = std::min(text.find('\n', at), text.size());
     const std::string_view line = text.substr(at, end - at);
     size_t head = line.find_first_not_of(' ');
-    if (columns == 0 || CharactersIn(line) <= columns || head == line.npos) {
+    if (columns == 0 || DisplayWidth(line) <= columns || head == line.npos) {
       out += line;
     } else {
       const size_t marker =

@@ -63,17 +63,14 @@ void CheckpointNotary::Start() {
 
 // ---- News --------------------------------------------------------------------------------------
 
-void CheckpointNotary::PeerConnected(const std::string& peer, const std::string& institution,
-                                     uint32_t protocol) {
+void CheckpointNotary::PeerConnected(const std::string& peer, const std::string& institution) {
   const MutexLock lock(&news_mutex_);
   institutions_[peer] = options_.institution.empty() ? "" : institution;
-  if (protocol >= kHandoverProtocol) handing_.insert(peer);
   news_.links.insert(peer);
 }
 
 void CheckpointNotary::PeerDisconnected(const std::string& peer) {
   const MutexLock lock(&news_mutex_);
-  handing_.erase(peer);
   if (institutions_.erase(peer) > 0) news_.links.insert(peer);
 }
 

@@ -53,8 +53,8 @@ class CheckpointNotary {
   void Start();
   void Stop() { thread_.Stop(); }
 
-  // These do not block. Only a peer that speaks kCheckpointsProtocol counts as connected.
-  void PeerConnected(const std::string& peer, const std::string& institution, uint32_t protocol);
+  // These do not block.
+  void PeerConnected(const std::string& peer, const std::string& institution);
   void PeerDisconnected(const std::string& peer);
   void Receive(const std::string& peer, const std::string& log, CheckpointMessage message);
   void NoteOrder(const std::string& log, PrimaryOrder order);
@@ -146,7 +146,6 @@ class CheckpointNotary {
   std::map<std::string, std::string> institutions_ GUARDED_BY(news_mutex_);  // of connected peers
   std::map<std::string, std::vector<PrimaryOrder>> orders_ GUARDED_BY(news_mutex_);  // by log
   std::map<std::string, Published> published_ GUARDED_BY(news_mutex_);
-  std::set<std::string> handing_ GUARDED_BY(news_mutex_);  // the peers with kHandoverProtocol
   // The questions and pages that wait, the oldest first.
   std::deque<std::pair<LogAndPeer, CheckpointMessage>> handover_inbox_ GUARDED_BY(news_mutex_);
   Fault disk_fault_ GUARDED_BY(news_mutex_);

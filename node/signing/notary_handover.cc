@@ -36,7 +36,7 @@ void CheckpointNotary::AskForOldNotes() {
   const MutexLock lock(&mutex_);
   if (!keys_ || ask_ms_.empty()) return;
   MutexLock news(&news_mutex_);
-  const std::set<std::string> handing = handing_;
+  const auto connected = institutions_;
   news.Unlock();
   const auto count = static_cast<ptrdiff_t>(std::min(keys_->all.size(), kSiteKeysMax));
   for (auto next = ask_ms_.begin(); next != ask_ms_.end();) {
@@ -44,7 +44,7 @@ void CheckpointNotary::AskForOldNotes() {
     if (one->second > MonoMs()) continue;
     const auto& [log, peer] = one->first;
     const uint64_t from = files_.WantedFrom(log, peer);
-    if (from == 0 || !handing.contains(peer) || !signers_.contains(log)) {
+    if (from == 0 || !connected.contains(peer) || !signers_.contains(log)) {
       ask_ms_.erase(one);
       continue;
     }

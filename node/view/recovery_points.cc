@@ -50,102 +50,23 @@ Result<uint64_t> NewestVersionOf(const Store& store, const std::string& log,
   return store.NewestIndexOf(log, kNoPackage, item, as_of);
 }
 
-// ---- An agent of version 0.1.0 -----------------------------------------------------------------
-//
-// It says only that it makes progress. But it raises an alarm when it has been behind for five
-// minutes, and five seconds after it has begun the initial sync of a database. So a report proves
-// something if the agent has lived that long after it, and has raised no such alarm.
-
-constexpr int64_t kOldAgentBehindUs = 310 * kRecoverySecondUs;
-constexpr int64_t kOldInitialSyncUs = 7 * kRecoverySecondUs;
-constexpr int64_t kOldReportGapUs =
-    330 * kRecoverySecondUs;  // after a longer one, it was not alive
-constexpr size_t kOldReportsMax = 1'024;
-
-// Since when the capture has had an alarm that says that it lacks something; INT64_MAX: it has
-// none.
-Result<int64_t> LackingSince(const Store& store, const std::string& log, const std::string& source,
-                             uint64_t as_of) {
-  int64_t since_us = INT64_MAX;
-  ASSIGN_OR_RETURN(const uint64_t index,
-                   NewestVersionOf(store, log, kTroublePrefix + source, as_of));
-  if (index == 0) return since_us;
-  ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, index));
-  if (record.kind != RecordKind::kPut) return since_us;
-  for (const Alarm& alarm : DecodeTrouble(record.payload, source)) {
-    if (MeansDataIsLacking(alarm.condition)) since_us = std::min(since_us, alarm.since_us);
-  }
-  return since_us;
-}
-
-// Whether the source recorded no file between two reports. It records its canary in one batch with
-// the files that wait, so then none was waiting.
-Result<bool> HadNoBacklog(const Store& store, const std::string& log, const std::string& source,
-                          uint64_t from, uint64_t to, uint64_t* reads_left) {
-  const std::string canary = DocumentItem(kCanaryFile);
-  for (uint64_t index = from + 1; index < to; ++index) {
-    if (*reads_left == 0) return false;
-    --*reads_left;
-    ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, index));
-    if (record.source == source && IsDocument(record.item) && record.item != canary) return false;
-  }
-  return true;
-}
-
-Result<int64_t> InferRecoveryPoint(const Store& store, const std::string& log,
-                                   const std::string& source, uint64_t as_of) {
-  const std::string item = kProgressPrefix + source;
-  std::vector<ItemVersion> reports;  // the newest first
-  const ItemRange range{.package = kNoPackage, .item_prefix = item, .as_of = as_of, .brief = true};
-  RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
-    if (version.item != item || reports.size() == kOldReportsMax) return Visit::kStop;
-    reports.push_back(version);
-    return Visit::kNext;
-  }));
-  ASSIGN_OR_RETURN(const int64_t lacking_us, LackingSince(store, log, source, as_of));
-  std::erase_if(reports, [&](const ItemVersion& one) { return one.time_us >= lacking_us; });
-  const bool files = source.starts_with(kDocumentsSources);
-  uint64_t reads_left = kRecoveryRecordsReadMax;
-  // `alive` is the newest report that follows report i without a long silence in between.
-  for (size_t i = 1, alive = 0; i < reports.size(); ++i) {
-    const ItemVersion& report = reports[i];
-    const ItemVersion& next = reports[i - 1];
-    if (next.time_us - report.time_us > kOldReportGapUs) alive = i;
-    const int64_t lived_us = reports[alive].time_us - report.time_us;
-    bool proves = lived_us >= (files ? kOldAgentBehindUs : kOldInitialSyncUs);
-    if (!proves && files && next.time_us > report.time_us) {
-      ASSIGN_OR_RETURN(proves,
-                       HadNoBacklog(store, log, source, report.index, next.index, &reads_left));
-    }
-    if (!proves) continue;
-    ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, report.index));
-    return RecordTime(record) - kOldAgentBehindUs;
-  }
-  return int64_t{0};
-}
-
 // ---- Reading the log ---------------------------------------------------------------------------
 
 // `index` is a record of the source. If the agent's clock is ahead of the primary's, the primary's
 // counts, and both times of the report are moved back by the difference.
-Result<RecoveryPoints::Reading> ReadCaptureReport(const Store& store, const std::string& log,
-                                                  const std::string& source, uint64_t index) {
-  if (index == 0) return RecoveryPoints::Reading{};
+Result<CaptureReport> ReadCaptureReport(const Store& store, const std::string& log,
+                                        const std::string& source, uint64_t index) {
+  if (index == 0) return CaptureReport{};
   ASSIGN_OR_RETURN(const std::optional<Record> read, ReadIfWhole(store, log, index));
-  if (!read) return RecoveryPoints::Reading{};
+  if (!read) return CaptureReport{};
   const Record& record = *read;
   std::optional<CaptureReport> report = DecodeReportOf(source, record.item, record.payload);
-  if (report) {
-    const int64_t by_primary_us = RecordTime(record) - report->behind_ms * 1'000;
-    report->departed_us -=
-        std::clamp<int64_t>(report->until_us - by_primary_us, 0, report->departed_us);
-    report->until_us = std::max<int64_t>(std::min(report->until_us, by_primary_us), 0);
-    return RecoveryPoints::Reading{.report = *report};
-  }
-  ASSIGN_OR_RETURN(const int64_t until_us, InferRecoveryPoint(store, log, source, index));
-  const int64_t behind_ms = std::max<int64_t>(RecordTime(record) - until_us, 0) / 1'000;
-  return RecoveryPoints::Reading{.report = {.until_us = until_us, .behind_ms = behind_ms},
-                                 .inferred = true};
+  if (!report) return CaptureReport{};  // an agent of 0.1.0 names no recovery point
+  const int64_t by_primary_us = RecordTime(record) - report->behind_ms * 1'000;
+  report->departed_us -=
+      std::clamp<int64_t>(report->until_us - by_primary_us, 0, report->departed_us);
+  report->until_us = std::max<int64_t>(std::min(report->until_us, by_primary_us), 0);
+  return *report;
 }
 
 // Gives the newest report of a capture up to a record.
@@ -270,9 +191,7 @@ Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64
   }
   const auto read = [&](const std::string& source, uint64_t up_to) -> Result<CaptureReport> {
     ASSIGN_OR_RETURN(const uint64_t index, NewestReportOf(store, log, source, up_to));
-    ASSIGN_OR_RETURN(const RecoveryPoints::Reading reading,
-                     ReadCaptureReport(store, log, source, index));
-    return reading.report;
+    return ReadCaptureReport(store, log, source, index);
   };
   if (!captures.empty()) return JointRecoveryPoint(read, captures, as_of);
   ASSIGN_OR_RETURN(const RecoveryPoints::DataRecord last, FindLastData(store, log, 0, as_of));
@@ -330,26 +249,23 @@ class RecoveryPoints::Prover {
     return apart_ms > kRecoveryClockErrorMs ? apart_ms * 1'000 : 0;
   }
 
-  Result<Reading> Read(const std::string& source, uint64_t index) {
+  Result<CaptureReport> Read(const std::string& source, uint64_t index) {
     if (const auto known = known_->readings.find({index, source});
         known != known_->readings.end()) {
       return known->second;
     }
-    ASSIGN_OR_RETURN(const Reading reading, ReadCaptureReport(store_, log_, source, index));
-    if (reading.report.until_us == 0 && !reading.inferred) return reading;  // it may be repaired
+    ASSIGN_OR_RETURN(const CaptureReport report, ReadCaptureReport(store_, log_, source, index));
+    if (report.until_us == 0) return report;  // it may be repaired
     if (known_->readings.size() >= kReadingsKept) known_->readings.clear();
-    return known_->readings[{index, source}] = reading;
+    return known_->readings[{index, source}] = report;
   }
 
   // The recovery point is never later than it can be by this node's own clock.
   Status AddCapture(const SourceSeen& source) {
-    ASSIGN_OR_RETURN(const Reading reading, Read(source.source, source.index));
-    const CaptureReport& report = reading.report;
+    ASSIGN_OR_RETURN(const CaptureReport report, Read(source.source, source.index));
     const int64_t age_ms = source.silent_ms + report.behind_ms;
     const int64_t limit_ms = ReportStaleMs(node_.source_silence_ms);
-    const bool stale = reading.inferred ? source.silent_ms >= node_.source_silence_ms / 3
-                                        : source.silent_ms > limit_ms ||
-                                              age_ms > limit_ms + report.slack_s * 1'000;
+    const bool stale = source.silent_ms > limit_ms || age_ms > limit_ms + report.slack_s * 1'000;
     int64_t until_us = std::min(report.until_us, node_.now_us - age_ms * 1'000);
     if (source.time_us > node_.now_us - (source.silent_ms - kRecoveryClockErrorMs) * 1'000) {
       // The report came from the future. If it was there at the start, nobody knows its age.
@@ -428,8 +344,7 @@ class RecoveryPoints::Prover {
                                       std::views::transform(proof_.captures, &PartProof::name));
     const auto read = [this](const std::string& source, uint64_t as_of) -> Result<CaptureReport> {
       ASSIGN_OR_RETURN(const uint64_t report, NewestReportOf(store_, log_, source, as_of));
-      ASSIGN_OR_RETURN(const Reading reading, Read(source, report));
-      return reading.report;
+      return Read(source, report);
     };
     ASSIGN_OR_RETURN(const int64_t until_us, JointRecoveryPoint(read, captures, index));
     return std::min(until_us_, until_us);

@@ -49,11 +49,6 @@ class RecoveryPoints {
   // status and its sources.
   Status Prove(const std::string& log, const RecoveryPointFacts& node, LogFacts* facts);
 
-  // What one report proves, by the clock of the primary that took it.
-  struct Reading {
-    CaptureReport report;
-    bool inferred = false;  // the agent has version 0.1.0, and names no recovery point
-  };
   struct DataRecord {
     uint64_t index = 0;  // 0: there is none
     int64_t time_us = 0;
@@ -63,7 +58,7 @@ class RecoveryPoints {
  private:
   struct Log {
     std::string history;  // the rest is valid while this stays the same
-    std::map<std::pair<uint64_t, std::string>, Reading> readings;  // by record and by source
+    std::map<std::pair<uint64_t, std::string>, CaptureReport> readings;  // by record and by source
     uint64_t searched_to = 0;  // `last_data` is the newest up to this index
     DataRecord last_data;
     std::map<std::string, int64_t> clocks_apart_ms;

@@ -11,7 +11,6 @@
 #include "node/service/log.h"
 #include "node/service/program.h"
 #include "replicator/base/join.h"
-#include "replicator/health/space/full_site.h"
 
 namespace kembar {
 namespace {
@@ -39,7 +38,7 @@ HookState HookStateOf(const NodeFacts& facts) {
   for (const auto& [log, status] : facts.logs) {
     state[{"role", log}] = status.role == Role::kPrimary ? "primary" : "mirror";
   }
-  for (const Alarm& alarm : AlarmsForPrograms(NodeAlarms(facts))) {  // the worst first
+  for (const Alarm& alarm : WorstFirst(NodeAlarms(facts))) {  // the worst first
     if (alarm.condition == Condition::kHookFailed) continue;
     state.try_emplace(
         {"alarm", alarm.log.empty() ? "-" : alarm.log, std::string(InfoOf(alarm.condition).id)},

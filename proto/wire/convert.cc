@@ -230,20 +230,20 @@ void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out) {
 std::optional<Alarm> FromProto(const v1::Alarm& in) {
   const ConditionInfo* info = FindCondition(in.id(), static_cast<size_t>(in.values_size()));
   if (info == nullptr) return std::nullopt;
-  return WithCause({.condition = info->condition,
-                    .values = {in.values().begin(), in.values().end()},
-                    .log = in.log(),
-                    .source = in.source(),
-                    .since_us = in.since_us(),
-                    .key = in.key(),
-                    .subjects = {in.subjects().begin(), in.subjects().end()},
-                    .accepted_by = in.accepted_by(),
-                    .reason = in.reason(),
-                    .command = in.command(),
-                    .peers = {in.peers().begin(), in.peers().end()},
-                    .only_logs = {in.only_logs().begin(), in.only_logs().end()},
-                    .tables = {in.tables().begin(), in.tables().end()}},
-                   in.cause());
+  return Alarm{.condition = info->condition,
+               .values = {in.values().begin(), in.values().end()},
+               .log = in.log(),
+               .source = in.source(),
+               .since_us = in.since_us(),
+               .key = in.key(),
+               .subjects = {in.subjects().begin(), in.subjects().end()},
+               .accepted_by = in.accepted_by(),
+               .reason = in.reason(),
+               .command = in.command(),
+               .peers = {in.peers().begin(), in.peers().end()},
+               .only_logs = {in.only_logs().begin(), in.only_logs().end()},
+               .tables = {in.tables().begin(), in.tables().end()},
+               .cause = CauseNamed(in.cause())};
 }
 
 bool CountsFor(const v1::Alarm& alarm, const std::string& log) {

@@ -24,7 +24,6 @@ namespace v1 {
 class Revocation;
 }
 
-inline constexpr uint32_t kRevocationsProtocol = 6;
 // The limit for one list, and for all that is stored for one CA.
 inline constexpr size_t kPeerRevocationsMax = 1'000;
 inline constexpr char kReceivedRevocationsFile[] = "revocations";  // in the data directory

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // release.h — what programs say about their versions (replicator/schema/protocols.h), in messages.
-// Version 0.1.0 states no range, and is recognised by the other fields that it sends.
 //
 // Thread-safety: pure functions.
 #pragma once

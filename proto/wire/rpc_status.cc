@@ -12,7 +12,6 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/utf8.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -117,7 +116,7 @@ constexpr Reason kReasons[] = {
     {"Connection reset by peer", MsgPattern("the connection was lost"), {}},
 };
 
-// The message and the hint of a node. One of an earlier release sends only the English sentences.
+// The message and the hint of a node. Of a very long one, it sends only the English sentences.
 std::pair<Msg, Msg> MessagesOfNode(const grpc::ClientContext& context, const std::string& message,
                                    const std::string& hint) {
   const auto& metadata = context.GetServerTrailingMetadata();
@@ -140,10 +139,10 @@ std::string Trailing(const grpc::ClientContext& context, const char* key) {
   return PercentToBytes({it->second.data(), it->second.size()});
 }
 
-// `name` is empty if the node is of 0.7.0 or older. Most causes tell of the server where they
+// Most causes tell of the server where they
 // arise. A caller that took one over would advise to repair its own disk, clock or certificate.
-Cause CauseForCaller(std::string_view name, std::string_view message) {
-  const Cause cause = name.empty() ? CauseInReleasedText(message) : CauseNamed(name);
+Cause CauseForCaller(std::string_view name) {
+  const Cause cause = CauseNamed(name);
   return cause == Cause::kNoSpace || cause == Cause::kVersionsDiffer ? cause : Cause::kNone;
 }
 
@@ -191,7 +190,7 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
   if (text.empty()) text = CodeName(code);
   auto [what, advice] = MessagesOfNode(context, text, Trailing(context, kHintKey));
   return Status(code, std::move(what), std::move(advice))
-      .Because(CauseForCaller(Trailing(context, kCauseKey), text));
+      .Because(CauseForCaller(Trailing(context, kCauseKey)));
 }
 
 PrimaryHint PrimaryFrom(const grpc::ClientContext& context) {

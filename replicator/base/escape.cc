@@ -8,14 +8,10 @@
 namespace kembar {
 namespace {
 
-// The ranges are the bidirectional controls, the line and paragraph separators, and the BOM.
 bool IsHarmfulCharacter(const Utf8Character& character) {
-  const auto within = [code = character.code](char32_t first, char32_t last) {
-    return code >= first && code <= last;
-  };
-  return !character.valid || IsControlCharacter(character.code) || within(0x061c, 0x061c) ||
-         within(0x200e, 0x200f) || within(0x2028, 0x202e) || within(0x2066, 0x2069) ||
-         within(0xfeff, 0xfeff);
+  const char32_t code = character.code;
+  return !character.valid || IsControlCharacter(code) || (code >= 0x80 && ChangesLayout(code)) ||
+         code == U'\uFEFF';
 }
 
 bool IsAsciiLetterOrDigit(char c) {

@@ -6,7 +6,6 @@
 #include <ranges>
 
 #include "replicator/base/bytes.h"
-#include "replicator/base/legacy_text.h"
 
 namespace kembar {
 
@@ -54,13 +53,9 @@ std::vector<Msg> MessagesOf(std::initializer_list<Msg::Value> values) {
   return {std::from_range, std::views::transform(values, &Msg::Value::message)};
 }
 
-std::string_view TextForPrograms(const Msg& message) {
-  return message.kind() == Msg::Kind::kPattern ? ReleasedPattern(message.text()) : message.text();
-}
-
 void EncodeMsg(const Msg& message, ByteWriter* out) {
   out->U8(static_cast<uint8_t>(message.kind()));
-  out->Str(TextForPrograms(message));
+  out->Str(message.text());
   out->Varint(message.values().size());
   for (const Msg& value : message.values()) EncodeMsg(value, out);
 }
@@ -82,7 +77,6 @@ std::optional<Msg> DecodeMsg(ByteReader* in, int depth) {
     if (!value) return std::nullopt;
     values.push_back(*std::move(value));
   }
-  if (kind == static_cast<uint8_t>(Msg::Kind::kPattern)) text = std::string(CurrentPattern(text));
   return Msg(static_cast<Msg::Kind>(kind), std::move(text), std::move(values));
 }
 
@@ -117,7 +111,7 @@ Msg Msg::Join(const std::vector<Msg>& parts, std::string_view between) {
 }
 
 std::string Msg::English() const {
-  return Render([](const Msg& part) { return std::string(TextForPrograms(part)); });
+  return Render([](const Msg& part) { return std::string(part.text()); });
 }
 
 std::string Msg::Render(const std::function<std::string(const Msg&)>& text_of) const {

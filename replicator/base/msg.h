@@ -63,8 +63,7 @@ class Msg {
   std::string_view text() const;  // the pattern, or the text of another kind
   const std::vector<Msg>& values() const;
 
-  // The text for programs, in its released wording (legacy_text.h): for gRPC, JSON, records,
-  // /healthz, `check`, log lines and keys.
+  // The text for gRPC, JSON, records, /healthz, `check` and log lines.
   std::string English() const;
   // `text_of` returns what stands for the text() of this message, and of each one within it.
   std::string Render(const std::function<std::string(const Msg&)>& text_of) const;

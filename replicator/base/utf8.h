@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// utf8.h — UTF-8: where a character ends, and which characters a name may not contain.
+// utf8.h — UTF-8: the text of a file, its characters, their classes and their widths.
 //
 // Pure functions.
 #pragma once
@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+
+#include "replicator/base/status.h"
 
 namespace kembar {
 
@@ -24,7 +26,13 @@ inline Utf8Character FirstCharacter(std::string_view text) {
   return lead < 0x80 ? Utf8Character{lead, 1, true} : FirstLongCharacter(text);
 }
 
+void AppendCharacter(char32_t code, std::string* text);
+
 bool IsUtf8(std::string_view text);
+// The bytes without a byte order mark. kInvalid: they are no UTF-8 text, and the line is named.
+Result<std::string_view> TextOfFile(std::string_view bytes);
+// The columns that the text takes on a terminal.
+size_t DisplayWidth(std::string_view text);
 // Replaces each invalid byte by U+FFFD, so that the text can be shown and sent.
 std::string ReadableText(std::string_view text);
 
@@ -34,5 +42,8 @@ bool IsPlainName(std::string_view text, size_t bytes_max);
 // The control characters are U+0000–001F and U+007F–009F.
 bool IsControlCharacter(char32_t code);
 bool HasControlCharacter(std::string_view text);
+bool IsWhiteSpace(char32_t code);   // also a no-break space
+bool HasNoWidth(char32_t code);     // such as a soft hyphen
+bool ChangesLayout(char32_t code);  // it reverses the text after it, or begins a line
 
 }  // namespace kembar

@@ -12,8 +12,6 @@
 
 namespace kembar {
 
-inline constexpr uint32_t kCheckpointsProtocol = 3;
-inline constexpr uint32_t kHandoverProtocol = 5;
 // A node keeps at most so many public keys of one other site, and a message has no more.
 inline constexpr size_t kSiteKeysMax = 512;
 inline constexpr size_t kSentNoteBytesMax = size_t{64} << 10;

@@ -10,7 +10,6 @@
 #include "replicator/content/incoming.h"
 #include "replicator/content/push.h"
 #include "replicator/content/send_order.h"
-#include "replicator/link/window.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar::blob {
@@ -22,7 +21,7 @@ struct Exchange::Impl {
   static constexpr size_t kServedMax = 64;   // chunks that one peer may ask us for at a time
   // Chunks in memory for one peer: one is being sent, and the next ones are being read.
   static constexpr size_t kLoadedMin = 2, kLoadedMax = 4;
-  // Bytes of pieces that wait in a link with packets.
+  // Bytes of pieces that wait in a link.
   static constexpr size_t kSupplyMin = size_t{64} << 10, kSupplyMax = size_t{1} << 20;
   static constexpr size_t kPeersAtMax = 4;    // with more peers, each gets less of these three
   static constexpr size_t kPartsMax = 64;     // chunks of which a part is kept after a cut
@@ -36,7 +35,6 @@ struct Exchange::Impl {
 
   struct Peer {
     std::string name;
-    bool packets = false;
     Outgoing out;
     Incoming in;
     bool disk_full = false;  // it refused chunks and has not stored any since
@@ -67,8 +65,7 @@ struct Exchange::Impl {
 
   void On(PeerUp& event) {
     On(PeerDown{event.peer});  // the end of the old link may not have been reported yet
-    const link::Window window(options_.window_min, options_.window_max);
-    peers_[event.peer] = {.name = event.peer, .packets = event.packets, .out = {.window = window}};
+    peers_[event.peer] = {.name = event.peer};
     for (auto& [id, push] : pushes_) {
       if (!push.mirrors.contains(event.peer)) continue;
       // All chunks are offered once more, because the mirror may have come back without them.
@@ -227,20 +224,12 @@ struct Exchange::Impl {
     if (!in.assigned.contains(id) || in.asked.contains(id)) return;
     std::string& data = in.asked[id];
     const auto part = parts_.extract(id);
-    if (part && peer->packets) data = std::move(part.mapped().data);
+    if (part) data = std::move(part.mapped().data);
     Emit(Send{peer->name, Request{id.log, {id.digest}, data.size()}});
   }
 
-  // Repeats the request for every chunk that has not arrived.
-  void AskAgain(Peer* peer) {
-    for (const auto& [id, data] : peer->in.asked) {
-      if (!wanted_.at(id).saving) Emit(Send{peer->name, Request{id.log, {id.digest}}});
-    }
-  }
-
-  // A link with packets has no end mark. The peer ignores a request for a chunk that still waits.
+  // The peer ignores a request for a chunk that still waits.
   void AskForOverdue(Peer* peer) {
-    if (!peer->packets) return;
     for (const ChunkId& id : peer->in.TakeOverdue(now_us_)) {
       const size_t offset = peer->in.asked.at(id).size();
       if (!wanted_.at(id).saving) Emit(Send{peer->name, Request{id.log, {id.digest}, offset}});
@@ -253,12 +242,7 @@ struct Exchange::Impl {
 
   void Take(Peer* peer, Piece& piece) {
     Incoming& in = peer->in;
-    // This is the first piece of this link. Earlier numbers belong to the link that it replaced.
-    if (piece.sent == piece.data.size()) in.seen = 0;
-    in.seen = std::max(in.seen, piece.sent);
-    if (!peer->packets) Emit(Send{peer->name, PieceAck{in.seen}});
-    // An empty piece is the end mark: the peer has sent all, so what is still awaited was lost.
-    if (piece.data.empty()) return AskAgain(peer);
+    if (piece.data.empty()) return;
     counters_.received_bytes += piece.data.size();
     const auto asked = in.asked.find(piece.id);
     if (asked == in.asked.end() || wanted_.at(piece.id).saving) return;  // it came late
@@ -347,8 +331,7 @@ struct Exchange::Impl {
 
   static size_t NextPieceBytes(const Peer& peer) {
     const Asked& first = peer.out.asked.front();
-    const size_t most = peer.packets ? kPieceBytesMax : peer.out.window.piece_bytes();
-    return std::min({most, kPieceBytesMax, first.chunk->size() - first.offset});
+    return std::min<size_t>(kPieceBytesMax, first.chunk->size() - first.offset);
   }
 
   // Whether a piece is ready and the link can take it. The rate is checked apart.
@@ -356,11 +339,10 @@ struct Exchange::Impl {
     const Outgoing& out = peer.out;
     if (out.asked.empty() || out.asked.front().chunk == nullptr) return false;
     const size_t supply = out.supply.Bytes(kSupplyMin, Share(kSupplyMin, kSupplyMax));
-    const size_t capacity = peer.packets ? supply : out.window.bytes();
-    return out.sent == out.taken || out.sent - out.taken + NextPieceBytes(peer) <= capacity;
+    return out.sent == out.taken || out.sent - out.taken + NextPieceBytes(peer) <= supply;
   }
 
-  // Sends what the windows and the rate allow. The peers take turns, one piece each.
+  // Sends what the links and the rate allow. The peers take turns, one piece each.
   void SendInTurn() {
     auto next = peers_.upper_bound(served_);
     for (size_t passed = 0; passed < peers_.size() && now_us_ >= free_at_us_;) {
@@ -380,8 +362,6 @@ struct Exchange::Impl {
     const size_t bytes = NextPieceBytes(*peer);
     if (out.sent == out.taken) out.moved_us = now_us_;
     out.sent += bytes;
-    const link::Flight flight{bytes, out.sent - out.taken, now_us_};
-    if (!peer->packets) out.flights.emplace_back(out.sent, flight);
     Emit(Send{peer->name, Piece{.id = chunk.id,
                                 .offset = chunk.offset,
                                 .total = chunk.chunk->size(),
@@ -405,10 +385,6 @@ struct Exchange::Impl {
     out.supply.NoteTaken(message.sent - out.taken, now_us_);
     out.taken = message.sent;
     out.moved_us = now_us_;
-    for (; !out.flights.empty() && out.flights.front().first <= out.taken;
-         out.flights.pop_front()) {
-      out.window.Acknowledged(out.flights.front().second, now_us_);
-    }
     SendInTurn();
   }
 
@@ -517,14 +493,8 @@ struct Exchange::Impl {
       Outgoing& out = peer.out;
       // If no PieceAck arrives in time, the piece or its PieceAck was lost.
       if (out.sent != out.taken && now_us_ - out.moved_us > kStallUs) {
-        out.flights.clear();
         out.taken = out.sent;
         out.asked.clear();
-      }
-      // Without the end mark, the peer would notice a lost last piece only by a timeout.
-      if (!peer.packets && out.asked.empty() && out.end_sent != out.sent) {
-        out.end_sent = out.sent;
-        Emit(Send{name, Piece{.sent = out.sent}});
       }
       AskMore(&peer);
       AskForOverdue(&peer);
@@ -540,7 +510,7 @@ struct Exchange::Impl {
       for (auto& [name, target] : push.mirrors) {
         const Peer* peer = Find(name);
         if (peer == nullptr || target.offered.empty()) continue;
-        const bool busy = peer->packets && now_us_ - peer->out.moved_us < kOfferAgainUs;
+        const bool busy = now_us_ - peer->out.moved_us < kOfferAgainUs;
         if (now_us_ - target.progress_us < (busy ? kOfferAgainBusyUs : kOfferAgainUs)) continue;
         target.progress_us = now_us_;
         Emit(Send{name, Offer{push.log,

@@ -9,10 +9,9 @@
 // lacks a chunk asks for it, a few at a time and each from one node only. So a chunk that two nodes
 // offer travels once.
 //
-// Records must not wait behind documents. A link that carries packets sees to that by itself
+// Records must not wait behind documents. The link sees to that by itself
 // (replicator/link/sender.h). It gets a small supply of pieces, and its PieceAck says that a piece
-// has left. A node of an older protocol sends the PieceAck itself; then the exchange keeps the
-// window (replicator/link/window.h). A rate limit can be set as well; then the nodes take turns,
+// has left. A rate limit can be set as well; then the nodes take turns,
 // one piece each. The logs of one peer take turns too, one chunk each.
 //
 // A bid must not wait behind a large file either. So the mirror asks for the chunks of an urgent
@@ -21,7 +20,7 @@
 // A node that is slow, hangs, or asks for too much harms only itself: each node has its own limit
 // for what is expected from it, and only what exceeds this limit is refused.
 //
-// The exchange stores nothing that it can learn again. When a link with packets breaks, the part
+// The exchange stores nothing that it can learn again. When a link breaks, the part
 // of a chunk that has arrived is kept in memory, and only its rest is requested. Saved chunks are
 // not requested again: the offers are repeated, and each is answered from what the node holds then.
 //
@@ -48,7 +47,6 @@ using SharedChunk = std::shared_ptr<const std::string>;
 
 struct PeerUp {
   std::string peer;
-  bool packets = false;  // the link carries packets, and so it has a window of its own
 };
 struct PeerDown {
   std::string peer;
@@ -147,8 +145,6 @@ using Actions = std::vector<Action>;
 // ------------------------------------------------------------------------------------------------
 
 struct ExchangeOptions {
-  size_t window_min = size_t{1} << 10;  // the smallest limit for bytes in flight on a link
-  size_t window_max = size_t{1} << 20;  // the largest limit for bytes in flight on a link
   size_t wanted_max = 16'384;           // chunks that may be expected from one peer in all
 };
 

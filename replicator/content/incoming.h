@@ -28,7 +28,6 @@ struct Incoming {
   // Chunks that were requested and are not saved yet, each with the bytes received so far.
   std::map<ChunkId, std::string> asked;
   size_t asked_max = kAskedMin;
-  uint64_t seen = 0;  // highest Piece::sent that has arrived
   int64_t heard_us = 0;
   std::deque<Offer> offered;           // not yet looked up
   bool looking_up = false;             // one Lookup at a time

@@ -7,9 +7,8 @@
 //     primary              mirror            node                 any node of that log
 //       Offer        ──▶                       Request     ──▶
 //                    ◀──   Held                            ◀──   Piece … or NotHeld
-//                    ◀──   Request             PieceAck    ──▶
+//                    ◀──   Request
 //       Piece …      ──▶
-//                    ◀──   PieceAck …
 //                    ◀──   Held, or DiskFull
 //
 // Pieces arrive in the order in which they were sent. Any message may get lost.
@@ -62,8 +61,7 @@ struct Held {  // these chunks are durable at the sender
   std::string log;
   std::vector<Digest> digests;
 };
-// A part of a chunk. Parts are sent in order; offset 0 begins the chunk (again). A Piece without
-// data is the end mark: all requested chunks were sent, so any that have not arrived are lost.
+// A part of a chunk. Parts are sent in order; offset 0 begins the chunk (again).
 struct Piece {
   ChunkId id;
   uint64_t offset = 0;
@@ -71,11 +69,11 @@ struct Piece {
   std::string data;
   uint64_t sent = 0;  // bytes of all pieces on this link so far, this one included
 };
-struct PieceAck {  // the highest Piece::sent that has arrived
+struct PieceAck {  // from the own link: the highest Piece::sent that has left
   uint64_t sent = 0;
 };
 struct DiskFull {  // the sender refuses chunks
-  // Both are set if this lasts until somebody frees disk space. An older node sets neither.
+  // Both are set if this lasts until somebody frees disk space.
   std::string log = {};
   std::string why = {};
 };

@@ -15,7 +15,6 @@
 #include <utility>
 
 #include "replicator/content/message.h"
-#include "replicator/link/window.h"
 
 namespace kembar::blob {
 
@@ -97,13 +96,10 @@ class Supply {
 
 // The chunks that go to a peer.
 struct Outgoing {
-  link::Window window;           // only for a link without packets
   std::deque<Asked> asked;       // the first is being sent, and the next ones are read
   uint64_t sent = 0, taken = 0;  // bytes of pieces: sent, and acknowledged
-  uint64_t end_sent = 0;         // `sent` when the last empty Piece (the end mark) was sent
   int64_t moved_us = 0;          // when `taken` last grew, or sending began
-  std::deque<std::pair<uint64_t, link::Flight>> flights;  // each with `sent` after it
-  Supply supply = {};                                     // only for a link with packets
+  Supply supply = {};
 };
 
 }  // namespace kembar::blob

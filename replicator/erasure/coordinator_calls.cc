@@ -183,7 +183,6 @@ Result<ErasurePlan> ErasureCoordinator::Plan(const std::string& path, int64_t ol
                                              std::string reason) {
   if (older_than_s < 0) return Status(Code::kInvalid, Msg("an age cannot be negative"));
   RETURN_IF_ERROR(Read(/*changed=*/true));
-  RETURN_IF_ERROR(CheckErasureFeature(facts_, facts_.status.role == Role::kPrimary));
   ErasureOrder order{.log_uuid = facts_.status.control.log_uuid,
                      .size = facts_.status.commit_index,
                      .reason = std::move(reason)};
@@ -261,7 +260,6 @@ Result<Draft> ErasureCoordinator::Sign(const std::string& id, const Digest& dige
   if (order.own.done && (entry->signatures.contains(facts_.node) || order.own.digest != digest)) {
     return Status(Code::kPrecondition, Msg("release {} is done already at this site", {id}));
   }
-  RETURN_IF_ERROR(CheckErasureFeature(facts_, /*all_known=*/false));
   ASSIGN_OR_RETURN(const ErasureSurvey survey, Survey(entry->order));
   RETURN_IF_ERROR(CheckContents(survey, id));
   ASSIGN_OR_RETURN(const ChunksOfErasure chunks, ChunksOf(survey, entry->order.puts));

@@ -117,19 +117,7 @@ bool WasErasedBefore(const ErasureEntry& entry, const LocalErasure& own, const E
   return entry.reported_done && !own.done && (entry.ordered.index <= joined_at || forgotten);
 }
 
-Status CheckErasureFeature(const ErasureFacts& facts, bool all_known) {
-  Releases programs = facts.programs;
-  if (!all_known) std::erase_if(programs, [](const auto& one) { return !one.second; });
-  const std::vector<std::string> older = MembersWithout(kErasureFeature, programs);
-  if (older.empty()) return {};
-  return {
-      Code::kPrecondition,
-      Msg("the feature release waits for {}, whose version is older or not known", {AndMsg(older)}),
-      Msg("upgrade that site, and let it connect")};
-}
-
 Status CheckNodeMayDelete(const ErasureEntry& entry, const ErasureFacts& facts) {
-  RETURN_IF_ERROR(CheckErasureFeature(facts, /*all_known=*/false));
   RETURN_IF_ERROR(CheckErasureContact(facts));
   if (!facts.dispute.empty()) return {Code::kPrecondition, Msg::Finished(facts.dispute)};
   uint64_t last = entry.ordered.index;

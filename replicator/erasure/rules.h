@@ -18,7 +18,6 @@
 #include "replicator/core/replica.h"
 #include "replicator/erasure/survey.h"
 #include "replicator/log/erasure_orders.h"
-#include "replicator/schema/protocols.h"
 
 namespace kembar {
 
@@ -52,7 +51,6 @@ struct ErasureFacts {
   int64_t wait_ms = 0;
   ReplicaStatus status;
   std::vector<NoteKey> keys;
-  Releases programs;           // of the log's other nodes
   uint64_t cosigned_to = 0;    // a checkpoint that two sites have signed covers these records
   uint64_t ledger_to = 0;      // the ledger knows the chunks of these records; 0: it is in doubt
   bool recovering = false;     // chunks may be here that count as missing
@@ -74,8 +72,6 @@ bool WasErasedBefore(const ErasureEntry& entry, const LocalErasure& own, const E
 
 // All these return kPrecondition with the reason.
 
-// `all_known`: a node whose version is not known counts as too old.
-Status CheckErasureFeature(const ErasureFacts& facts, bool all_known);
 // What must hold for a deletion, beside the signatures, the wait and the checks of survey.h.
 Status CheckNodeMayDelete(const ErasureEntry& entry, const ErasureFacts& facts);
 

@@ -84,9 +84,9 @@ Result<std::string> StoredMappingAt(LogHistory* log, uint64_t as_of) {
 
 // Sets what the mapping's rules can prove about files. Counting texts is enough, because a mapping
 // with a table of files is stored in one form (tools/common/mapping/mapping.cc): each line of such
-// a rule is a comment prefix that ends in a blank, and then `[[files]]` or `key = JSON`.
+// a rule is `[[files]]` or `key = JSON`.
 void TakeProofOfMapping(std::string_view stored, RecoveryAccount* account) {
-  const auto count = [stored](std::string_view text) {
+  const auto count = [stored = TextOfMapping(stored)](std::string_view text) {
     size_t found = 0;
     for (size_t at = stored.find(text); at != std::string_view::npos;
          at = stored.find(text, at + 1))
@@ -94,12 +94,12 @@ void TakeProofOfMapping(std::string_view stored, RecoveryAccount* account) {
     return found;
   };
   // A row that names a folder does not say how many files belong there.
-  if (AssignmentOfMapping(stored) != Assignment::kByRows || count(" folder = \"") > 0) return;
+  if (AssignmentOfMapping(stored) != Assignment::kByRows || count("\nfolder = \"") > 0) return;
   const bool has_others = MappingHasRule(stored, "document") || count(kDoubtfulFiles) > 0;
   account->proof = has_others ? FileProof::kPartial : FileProof::kFull;
   // Each table of files must name a column with a hash. A "document_column" has only a path.
   account->hashed = !MappingHasRule(stored, "document_column") &&
-                    count(" hash = \"") - count(" hash = \"\"") == count(" [[files]]\n");
+                    count("\nhash = \"") - count("\nhash = \"\"") == count("\n[[files]]\n");
 }
 
 // The rows that name files, and the files, that were recorded after the recovery point.

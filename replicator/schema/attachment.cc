@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <format>
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
@@ -263,14 +264,28 @@ Flaw CompareWithStated(const Document& document, const StatedFile& stated) {
   return CompareWithStated(MarksOf(document), MarksOf(stated));
 }
 
+// Up to 0.9.0, some rules were stored behind prefixes that made them comments. A takeover by 0.3.0
+// has written those with the last prefix into a file, without the heading.
+std::string TextOfMapping(std::string_view stored) {
+  constexpr std::string_view kHeading = "# The lines that begin with #+ are rules, too.";
+  const bool headed = stored.starts_with(kHeading);
+  if (stored.ends_with(kNoRowLeadsToFiles)) stored.remove_suffix(kNoRowLeadsToFiles.size());
+  // The end of that line stays, so that errors name the same lines as in `stored`.
+  if (headed) stored.remove_prefix(std::min(stored.find('\n'), stored.size()));
+  std::string text;
+  for (const auto part : std::views::split(stored, '\n')) {
+    std::string_view line(part);
+    if (line.starts_with("#[0.4] ") ||
+        (headed && (line.starts_with("#+ ") || line.starts_with("#* "))))
+      line.remove_prefix(line.find(' ') + 1);
+    text.append(line).append(part.end() == stored.end() ? "" : "\n");
+  }
+  return text;
+}
+
 bool MappingHasRule(std::string_view stored, const std::string& name) {
-  while (!stored.empty()) {
-    const size_t end = std::min(stored.find('\n'), stored.size());
-    std::string_view rest = stored.substr(0, end);
-    stored.remove_prefix(std::min(end + 1, stored.size()));
-    for (const std::string_view mark : {kHiddenRule, kLaterRule, kRuleOf04}) {
-      if (rest.starts_with(mark)) rest.remove_prefix(mark.size());
-    }
+  for (const auto part : std::views::split(TextOfMapping(stored), '\n')) {
+    const std::string_view rest(part);
     std::string line(rest.substr(0, rest.find('#')));
     std::erase_if(line, [](char c) { return c <= ' ' || c == '"' || c == '\''; });
     if (BeginsRule(line, name)) return true;

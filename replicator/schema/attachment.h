@@ -123,19 +123,15 @@ StatedMarks MarksOf(const StatedFile& stated);
 Flaw CompareWithStated(const FileMarks& file, const StatedMarks& stated);
 Flaw CompareWithStated(const Document& document, const StatedFile& stated);
 
-// In the item `mapping/SOURCE`, the lines of rules that the first releases refuse begin with this.
-// To them, these lines are comments.
-inline constexpr std::string_view kHiddenRule = "#+ ";
-// Earlier releases read the lines behind kHiddenRule, and refuse keys that they do not know.
-inline constexpr std::string_view kLaterRule = "#* ";
-// 0.3.0 reads the lines behind both of these marks, and takes those behind this one for comments.
-inline constexpr std::string_view kRuleOf04 = "#[0.4] ";
-// That item ends with this if it has rules for files, but none of them begins at a package.
+// The item `mapping/SOURCE` ends with this if it has rules for files, but none of them begins at a
+// package.
 inline constexpr std::string_view kNoRowLeadsToFiles = "\n# No row of a package leads to a file.\n";
 // A mapping and that item have this line if doubtful rules would give packages further files. The
 // log does not show which packages these are.
 inline constexpr std::string_view kDoubtfulFiles =
     "# While this line is here, no package is complete. Delete it if the doubtful rules are wrong.";
+// Turns the payload of that item, of any release, into the text of a mapping file.
+std::string TextOfMapping(std::string_view stored);
 // Takes the payload of that item, of any release. Never returns kNotNeeded.
 Assignment AssignmentOfMapping(std::string_view stored);
 // Whether that mapping has a rule of this name, such as "document".

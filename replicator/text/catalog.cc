@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "replicator/base/legacy_text.h"
 
 namespace kembar {
 namespace {
@@ -70,12 +69,10 @@ Msg Recognised(std::string_view english, int depth) {
     for (const std::string& value : *values) own -= value.size();
     if (own <= most || (own < kDistinctiveBytes && std::ranges::any_of(*values, HasBlank))) return;
     most = own;
-    best = CurrentPattern(pattern);
+    best = pattern;
     best_values = *std::move(values);
   };
-  // Other programs send the released wording of a pattern, which may differ from what is shown.
-  for (const CatalogRow& row : CatalogRows()) consider(ReleasedPattern(row.pattern));
-  for (const RewordedPattern& row : CorrectedPatterns()) consider(row.released);
+  for (const CatalogRow& row : CatalogRows()) consider(row.pattern);
   if (most > 0) {
     std::vector<Msg> values;
     values.reserve(best_values.size());
@@ -109,8 +106,7 @@ std::string TextIn(Language language, const Msg& message, EscapeFn escape) {
     switch (part.kind()) {
       case Msg::Kind::kPattern: return std::string(PatternIn(language, part.text()));
       case Msg::Kind::kFinished:
-        // No single word is reworded, so the cells of a long table need no search.
-        if (translates || HasBlank(text)) return TextIn(language, Recognised(text, 0), escape);
+        if (translates) return TextIn(language, Recognised(text, 0), escape);
         [[fallthrough]];
       case Msg::Kind::kPlain: return escape != nullptr ? escape(text) : text;
       case Msg::Kind::kNumber:

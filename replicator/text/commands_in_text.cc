@@ -11,7 +11,8 @@ constexpr std::string_view kCommandWords[] = {
     "kembarctl",     "kembard",     "kembar-agent", "kembar-certificates",
     "kembar-notify", "sudo",        "psql",         "systemctl",
     "journalctl",    "timedatectl", "createdb",     "chown",
-    "touch",         "runuser",     "install",      "sysctl"};
+    "touch",         "runuser",     "install",      "sysctl",
+    "echo"};
 
 // Where the word at `at` ends. In a command, blanks between quotes belong to the word.
 size_t EndOfWord(std::string_view text, size_t at, bool in_command) {

@@ -50,7 +50,7 @@ def power_cut(day):
 def line_down(day):
     day.morning()
     day.network.cut(day.jambi)
-    day.alarm("only the line or the power is cut", "that takes days, and the Head of LPSE agrees", until="failover")
+    day.alarm("only the network or the power is cut", "that takes days, and the Head of LPSE agrees", until="failover")
     day.bids(3)
     day.network.mend(day.jambi)
 
@@ -133,7 +133,7 @@ def subfolder_deleted(day):
     day.safe_with_a_new_bid()
     day.tebo.shell(f"rm -r {UPLOADS}/2026/08")
     day.person.words["PATH"] = "2026/08"
-    day.alarm("a file or a folder was deleted by mistake")
+    day.alarm("a file or a folder was deleted from the disk by mistake")
 
 
 @bad_day
@@ -247,7 +247,7 @@ def database_disk_dead(day):
     day.tebo.shell(f"systemctl kill --signal=KILL {DebianPostgres.service};"
                    f"rm -rf /var/lib/postgresql/{POSTGRES}/main/*")
     day.disk_loses_data()
-    day.alarm("the database is lost")
+    day.alarm("the database is lost, and cannot be repaired")
 
 
 @bad_day
@@ -305,7 +305,7 @@ def certificates_expired(day):
     wait_for_expiry(day.jambi)
     day.jambi.shut_down()  # an open link outlasts its certificates
     day.jambi.power_on()
-    day.alarm("its certificate has ended", "the server and its line work")
+    day.alarm("its certificate has expired", "the server and its network link work")
 
 
 @bad_day

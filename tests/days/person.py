@@ -32,6 +32,7 @@ DOCTOR = re.compile(r"(sudo )?kembarctl doctor")
 HINT = re.compile(r"^error: .*hint: .*?((?:sudo|runuser|timedatectl|systemctl|kembar[\w-]+) "
                   r"""(?:"[^"]*"|'[^']*'|[^();])*)\)?$""")
 HINT_OF_LACK = re.compile(r"(?m)^ +hint:\s+((?:sudo|runuser|systemctl|kembarctl) .*)")
+UNKNOWN_CAUSE = ["documents were deleted in SPSE, or you do not know the cause"]
 FILLER = "/var/log/huge.log"
 # These words of a step ask for a chore that some days replace.
 MOUNT, UNPLUG = "mount it", "unplugged|off the network"
@@ -137,7 +138,8 @@ class Person:
             tasks += "".join(dict.fromkeys(re.findall(r"\n +(?:sudo )?kembarctl restore .*", above)))
         for line in re.findall(r"(?m)^ +((?:sudo|runuser|kembarctl) .*)", tasks):
             self.type(self.old_server if "source leave" in line else server, line)
-        self.knows -= {"the database is lost", "SPSE's server is new", "SPSE needs the lost rows",
+        self.knows -= {"the database is lost, and cannot be repaired", "SPSE's server is new",
+                       "SPSE needs the lost rows",
                        "that is SPSE's server, and an old state was put back"}
         self.spse.start(server)
         self.spse_ran = True
@@ -281,7 +283,7 @@ class Person:
                              *([] if chosen else ["none of this is so"])}
             if step["page"]:
                 assert_section(step["page"])
-            if step["when"] in {None, *self.knows, *([] if chosen else ["you do not know the cause"]),
+            if step["when"] in {None, *self.knows, *([] if chosen else UNKNOWN_CAUSE),
                                 *(after_a_while if self._lasts else [])}:
                 chosen = chosen or step["when"] is not None
                 self._do(step, desk)

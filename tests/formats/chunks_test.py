@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
 # Subjects: node/migrate
-"""The two formats of chunks: blob files stay readable beside packs, the frozen packs open, and `kembard --migrate-back`
-leads from packs to blob files, also when it is killed.
+"""The two formats of chunks: blob files move into packs at the start, also when it is killed, and the frozen packs
+open.
 
 chunks-3.tar.xz is the folder `blobs` of a node of the example b027521b that has fetched all its chunks into packs."""
 import glob
@@ -13,7 +13,7 @@ import shutil
 import tarfile
 
 import history
-from cluster import main, wait_for
+from cluster import main
 from documents_case import DocumentsCase
 from freeze import HERE
 from frozen import contents, kembard, unpack
@@ -51,41 +51,31 @@ class ChunksTest(DocumentsCase):
         del files[ATTACHMENT]
         self.assertEqual(files, newest["files"])
 
-    def test_new_documents_go_into_packs_beside_the_blob_files(self):
-        self.cluster.start()
-        self.cluster.wait_level()
-        self.write("paket/9/baru.pdf", self.content(50_000))
-        agent = self.start_agent(self.cluster)
-        wait_for("the new document", lambda: agent.documents("files") == 1)
-        agent.terminate()
-        wait_for("one pack at each site", lambda: all(
-            [os.path.getsize(path) // 1_000 for path in packs(node)] == [50] for node in self.cluster))
-        for node in self.cluster:
-            self.assertEqual(node.terminate(), 0)
-            self.assertIn("ok   data format 5\n", kembard(node, "--check").out)
-        self.check_whole()
-
     def test_the_frozen_packs_open_as_they_are(self):
         self.take_frozen_packs()
         before = contents(os.path.join(self.blobs, "packs"))
         self.assertIn("Nothing was changed", kembard(self.tebo, "--migrate").out)
         self.check_whole()
         self.assertEqual(contents(os.path.join(self.blobs, "packs")), before)
-        self.assert_one_line_error(kembard(self.tebo, "--migrate-back"), "in use", code=1)
 
-    def test_the_way_back_may_be_killed(self):
-        self.take_frozen_packs()
-        # Each run gets one sync further than the one before.
+    def test_blob_files_move_at_the_start_which_may_be_killed(self):
+        def blob_files():
+            return glob.glob(os.path.join(self.blobs, "*.blob"))
+
+        # Each start gets one sync further than the one before, until a pack is begun.
+        shutil.copytree(self.tebo.data, self.path("frozen"))
         for number in itertools.count(1):
+            shutil.rmtree(self.tebo.data)
+            shutil.copytree(self.path("frozen"), self.tebo.data)
             kill = f"inject=fdatasync:signal=KILL:when={number}"
-            done = kembard(self.tebo, "--migrate-back", before=("strace", "-o", os.devnull, "-e", kill))
-            if done.code != -9:
+            done = kembard(self.tebo, before=("timeout", "30", "strace", "-o", os.devnull, "-e", kill))
+            self.assertIn(done.code, (-9, 137), str(done))
+            if packs(self.tebo):
                 break
-        self.assertEqual(done.code, 0, str(done))
-        self.assertGreater(number, 2)
-        self.assertIn("format 2 now", done.out)
-        self.assertEqual(packs(self.tebo), [])
+        self.assertTrue(blob_files())
         self.check_whole()
+        for node in self.cluster:
+            self.assertEqual(glob.glob(os.path.join(node.data, "blobs", "*.blob")), [])
 
 
 if __name__ == "__main__":

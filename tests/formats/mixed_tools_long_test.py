@@ -2,15 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 # Subjects: notify kembarctl
-"""The notifier and kembarctl of 0.6.0 and later work with today's nodes, and today's work with their nodes. An
-upgrade repeats no mail, although the notifier of 0.6.0 recognises an alarm by its English text."""
+"""The notifier and kembarctl of the last release work with today's nodes, and today's work with its nodes. An
+upgrade repeats no mail."""
 import datetime
 import os
 
 from cluster import BIN, main, wait_for
 from documents_case import DocumentsCase
 from notify_case import MailServer, NotifyCase, Webhook, mail_to, webhook_to
-from releases import COMMITS, programs_of, using
+from releases import LAST, programs_of, using
 from waits import wait_safe
 
 # Long enough for a warning to be sent, and for an alarm that has ended to be reported as over.
@@ -19,11 +19,9 @@ LASTING = ("files-not-recorded", "config-mistaken")
 
 
 class MixedTools(NotifyCase, DocumentsCase):
-    VERSION = "0.9.0"
-
     def setUp(self):
         super().setUp()
-        self.old = programs_of(COMMITS[self.VERSION])
+        self.old = programs_of(LAST)
         self.mail = self.serve(MailServer)
 
     def open_office(self, programs):
@@ -152,18 +150,6 @@ class MixedTools(NotifyCase, DocumentsCase):
         self.mail.received.clear()
         self.notify(code=1)
         self.assertIn("files-not-recorded", "".join(self.mail.received), "only the state file has held it back")
-
-
-class With080(MixedTools):
-    VERSION = "0.8.0"
-
-
-class With070(MixedTools):
-    VERSION = "0.7.0"
-
-
-class With060(MixedTools):
-    VERSION = "0.6.0"
 
 
 if __name__ == "__main__":

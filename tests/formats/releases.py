@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The programs of the released commits, built from the history of this repository.
 
-    old = programs_of("b027521b")      # a directory with kembard, kembarctl and kembar-agent
+    old = programs_of(LAST)      # a directory with kembard, kembarctl and kembar-agent
     with using(old):
         cluster["jambi"].start()
 
@@ -23,7 +23,8 @@ RELEASES = ("0b13305", "b027521b", "8300af15", "5898c7f1", "5430a72f", "77d31861
 COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15", "0.3.0": "5898c7f1", "0.4.0": "5430a72f",
            "0.5.0": "77d31861", "0.6.0": "f5a654a8", "0.7.0": "6ac8d3f8", "0.8.0": "e57fb526",
            "0.9.0": "60c51bec"}  # by version
-PACKAGED = RELEASES[2:]  # tests make the installers of these, and have their examples of archives and hubs
+LAST = COMMITS["0.9.0"]  # tests build only this one. The others are built once, to freeze an example
+PACKAGED = RELEASES[2:]  # these have examples of archives and hubs
 WITHOUT_QUICKSTART = RELEASES[:3]  # these have no preset for the shortest build
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
 PROGRAMS = ("kembard", "kembar-agent", "kembarctl")

@@ -19,7 +19,7 @@ Event Choose(FuzzedDataProvider* bytes, uint64_t* ensures) {
   const std::string content(1 + below(6), 'x');
   const Digest digest = Sha256({content});
   switch (below(16)) {
-    case 0: return PeerUp{peer, bytes->ConsumeBool()};
+    case 0: return PeerUp{peer};
     case 1: return PeerDown{peer};
     case 2: return Tick{below(3)};
     case 3: return Fetch{log, {digest}, {"tebo", "padang"}};

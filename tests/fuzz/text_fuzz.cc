@@ -3,7 +3,6 @@
 // time, a file of a node, or a text for a terminal. Nothing may crash.
 #include "node/config/config.h"
 #include "node/rpc/access.h"
-#include "node/service/http_server.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/check.h"
 #include "replicator/base/config_text.h"
@@ -16,8 +15,6 @@ namespace kembar {
 namespace {
 
 void Run(std::string_view text) {
-  const HttpPages pages = {{"/", [](const HttpQuery&) { return HttpAnswer(); }}};
-  CHECK(AnswerHttp(pages, text).starts_with("HTTP/1.1 "));
   for (const restore::SchemaObject& object : restore::SplitSchema(text).objects) {
     restore::CheckSchemaSql(object.sql).IgnoreError();
   }

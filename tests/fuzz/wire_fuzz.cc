@@ -34,7 +34,7 @@ void FromPeer(std::string_view bytes) {
   if (!Parse(bytes, &in)) return;
   const std::string log = in.log();
   Result<LinkPayload> payload = FromProto(&in);
-  if (payload.ok()) ToProto(log, *std::move(payload), 1, &out);
+  if (payload.ok()) ToProto(log, *std::move(payload), &out);
   // One text that is not UTF-8 would make the status of all logs unreadable.
   CHECK(in.ParseFromString(out.SerializeAsString()));
 }

@@ -109,7 +109,6 @@ class BucketOfHub(DocumentsCase):
         self.assertEqual(hub.terminate(), 0)
         set_blobs(hub, keys)
         self.assert_one_line_error(hub.start_refused(), "are in a bucket", "--leave-bucket")
-        self.assert_one_line_error(kembard(hub, "--migrate-back"), "are in a bucket")
         self.assertIn("All packs are on the local disk", kembard(hub, "--leave-bucket").out)
         set_blobs(hub, S3 + keys)
         checked = kembard(hub, "--check")

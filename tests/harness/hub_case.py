@@ -50,8 +50,7 @@ def bytes_in(node, pattern):
 
 
 def wait_all_sent(node):
-    wait_for("all packs to be in the bucket", lambda: node.metric("kembar_bucket_local_bytes") == 0
-             and node.metric("kembar_bucket_old_bytes") == 0, 90)
+    wait_for("all packs to be in the bucket", lambda: node.metric("kembar_bucket_local_bytes") == 0, 90)
 
 
 def add_document(cluster, log, folder, content):

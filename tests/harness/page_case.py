@@ -56,3 +56,18 @@ class Visitor:
 
     def is_in(self):
         return "type=password" not in self.ask("/")[1]
+
+
+def committee_of(cluster):
+    """Makes an account for all work units. Returns the function with which it reads a page of a site."""
+    for node in cluster:
+        add_page(node)
+    password = cluster.ctl_json("account", "add", "panitia", "--all")["password"]
+    cluster.wait_level()
+
+    def page(site, path):
+        visitor = Visitor(cluster[site])
+        assert visitor.log_in("panitia", password) == 303
+        return visitor.ask(path)[1]
+
+    return page

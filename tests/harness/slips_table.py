@@ -438,7 +438,6 @@ NODES = [
     on_data("--rebuild", READY, [*WRONG_DATA, Slip("as_root", "kembard", READY, how=steps.as_node_of_root)],
             then=NEW_DISK, how=steps.as_node),
     on_data("--migrate", NO_NEED, [slip._replace(outcome=NO_NEED) for slip in WRONG_DATA]),
-    on_data("--migrate-back", done("have format 2 now"), WRONG_DATA),
     on_data("--restore copy", done("Log tebo is restored"),
             [*WRONG_DATA, Slip("namesake", "kembard", refused("another history"),
                                [steps.namesake, "tebo: rm -r copy; mv export copy"])],

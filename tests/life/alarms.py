@@ -15,7 +15,7 @@ def alarms(must="", may="", lasting=""):
 BEHIND = "behind catching-up being-filled not-cosigned capture-behind packages-incomplete standby-behind "
 APART = BEHIND + "stalled no-primary lag-unknown capture-fails sink-fails "
 SILENT = "node-silent needed-node-silent "
-NO_ROOM = APART + "no-room log-stopped peer-trouble "
+NO_ROOM = APART + "no-room peer-trouble "
 INCIDENT = "rows-vanished rows-lost database-made-anew standby-at-last-good"
 CALLED_FOR = {
     "first copy": alarms(may=BEHIND + "first-copy no-documents no-database standby-filling standby-empty "

@@ -13,18 +13,14 @@ create_unix_socket in its pooler.c.
 The servers take long to make, so this is one test.
 """
 import json
-import os
-import sys
 
 from application import DATABASE, UPLOADS
-from cluster import SOURCE, main, wait_for
+from cluster import main, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, printed
 from servers import Terminal
 
-sys.path.append(os.path.join(SOURCE, "tests", "formats"))
-from releases import programs_of  # noqa: E402
 
 CONFIG = "/etc/postgresql/15/main"
 AUTO = "/var/lib/postgresql/15/main/postgresql.auto.conf"
@@ -71,7 +67,6 @@ class LeaveTest(OfficeTest):
         self.sql("SELECT pg_reload_conf()")
 
     def test_leaving(self):
-        self.shared = {"/srv/lama": programs_of("8300af15")}
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "another Debian, or Ubuntu"})
         self.application.stop()
         self.sql("DROP TABLE IF EXISTS migrasi; ALTER TABLE paket DROP COLUMN IF EXISTS pkt_tahun")
@@ -100,7 +95,6 @@ class LeaveTest(OfficeTest):
         self.step("PostgreSQL is as before")
         self.check_others_keep_theirs(before)
         self.check_socket_in_tmp(before)
-        self.check_earlier_release(before)
 
     def check_refusals(self):
         protected = self.state()
@@ -181,18 +175,6 @@ class LeaveTest(OfficeTest):
         self.restart_postgres()
         self.assertEqual(self.state(), before)
         self.step("a socket in /tmp works")
-
-    def check_earlier_release(self, before):
-        """It has made no notes. So the settings stay, and so does the identity of the table that has a key."""
-        self.tebo.shell(MOVE)
-        self.tebo.shell("cp /srv/lama/kembarctl /srv/lama/kembar-agent /usr/bin;"
-                        f"kembarctl {PROTECT} || systemctl is-active kembar-agent; dpkg -i {DEBIANS}")
-        self.wait_streaming()
-        self.assertEqual(sorted(self.unprotect()), ["max_slot_wal_keep_size", "public.kosong REPLICA IDENTITY FULL",
-                                                    *UNPROVEN, "wal_level"])
-        self.sql("ALTER TABLE kosong REPLICA IDENTITY NOTHING")
-        self.assertEqual(self.state(), before)
-        self.step("the office of an earlier release is as before")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 # Subjects: office/takeover deploy
-"""An office that an earlier release has set up is upgraded by the installers, while its application works. It has that
+"""An office that the last release has set up is upgraded by the installers, while its application works. It has that
 release's samples, tight limits, both warm copies, an archive, and a program of its own that appends to packages.
 
 The answers keep their meaning. Each site is Safe after the steps of docs/more/upgrade.md, which are taken from that
@@ -10,19 +10,17 @@ page. So a change that asks more of an office fails here, until the page has its
 """
 import datetime
 import glob
-import json
 import os
 import re
 import sys
 import tempfile
 import time
-import tomllib
 
-from application import DATABASE, SELDOM, UPLOADS, USER, Application, file_sums, row_sums
+from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_sums
 from cluster import SOURCE, Awaited, main, wait_for
-from guide import Reader, enter_address
+from guide import Reader
 from office import DebianPostgres, OfficeTest
-from printed import BLOCK, printed, text_of
+from printed import printed, text_of
 from servers import Terminal
 from waits import wait_recovery_point
 
@@ -31,7 +29,7 @@ from frozen import read, without_new_keys  # noqa: E402
 from history import CONTRACTS  # noqa: E402
 from releases import COMMITS, programs_of, unpack_source  # noqa: E402
 
-PAGE, OLD_RELEASES = "docs/more/upgrade.md", "docs/reference/old-releases.md"
+PAGE = "docs/more/upgrade.md"
 SYSTEMS = {"tebo": "another Debian, or Ubuntu", "jambi": "Debian 12"}
 AGENT, NEW = "/etc/kembar/agent.toml", "/srv/baru"
 WARM_DATABASE, WARM_DIRECTORY, WARM_PASSWORD = "epns_siaga", "/home/file/file_siaga", "sandi-siaga"
@@ -58,28 +56,15 @@ def only_values_of(keys, answer):
     return {key: value if key in keys else None for key, value in answer.items()}
 
 
-def edit_agent_file(server, key):
-    """Enters the page's example for this key. A list is added to, and any other value is replaced."""
-    [block] = [block for kind, block in BLOCK.findall(text_of(OLD_RELEASES))
-               if kind == "toml" and f"{key} = " in block]
-    text = server.shell(f"cat {AGENT}")
-    for section, keys in tomllib.loads(block.replace("PASSWORD", WARM_PASSWORD)).items():
-        value = tomllib.loads(text)[section].get(key, []) + keys[key] if isinstance(keys[key], list) else keys[key]
-        old = re.search(rf"(?ms)^\[{section}\].*?(?=^\[|\Z)", text)[0]
-        text = text.replace(old, re.sub(rf"(?m)^{key} = .*\n", "", old) + f"{key} = {json.dumps(value)}\n")
-    server.write(AGENT, text)
-
-
 class SteadyReport(Application):
-    """Each reload of its report brings all rows back. Lost ones would raise the note `deletions-unseen`, which is a
-    new answer since 0.4.0, and a warning at a site with 0.3.0."""
+    """Each reload of its report brings all rows back. Lost ones would raise the note `deletions-unseen`."""
     seldom = [SELDOM[0].format(n=0), *SELDOM[1:]]
 
 
 class OldOffice(OfficeTest):
     application_class = SteadyReport
-    VERSION = ""
-    WARM_ROLE = ("", "")  # its name in the sample, and its options
+    VERSION = "0.9.0"
+    WARM_ROLE = ("kembar_standby", f"PASSWORD '{WARM_PASSWORD}'")  # its name in the sample, and its options
 
     def packages_of(self, version, systems):
         """Returns the installers and the source of a release."""
@@ -158,9 +143,9 @@ class OldOffice(OfficeTest):
         for server in self.servers.values():
             server.shell("kembarctl --timeout 90 prove --package paket/7 --to paket.proof;"
                          "kembarctl checkpoint --keys >keys.txt")
-        self.application.stop()  # a drill of 0.2.0 fails during a migration
+        self.application.stop()
         self.wait_warm_copies()
-        self.application.sql("UPDATE lelang_seleksi SET auditupdate = now()")  # one of 0.3.0 fails in an idle office
+        self.application.sql("UPDATE lelang_seleksi SET auditupdate = now()")
         self.wait_new_recovery_point()
         self.jambi.shell("kembarctl drill run")
         self.said = self.answers()
@@ -184,12 +169,6 @@ class OldOffice(OfficeTest):
     def wait_new_recovery_point(self):
         """A recovery point from before an upgrade proves nothing about the new programs."""
         wait_recovery_point(lambda: self.status(self.jambi), time.time(), 180, poll_s=2)
-
-    def wait_announced_alarms(self, server, alarms):
-        """Exactly these, and the page announces each."""
-        self.wait_or_show_status(f"the alarms {alarms}", lambda: self.alarms(server) == alarms)
-        for name, severity in alarms.items():
-            self.assertRegex(text_of(OLD_RELEASES), rf"\| `{name}`, (a )?{severity} \|")
 
     def wait_warm_copies(self):
         """The application must be stopped."""
@@ -241,7 +220,7 @@ class OldOffice(OfficeTest):
         self.jambi.shell("kembarctl archive verify; kembarctl export --to /srv/salinan --check-all; kembarctl verify")
         wait_for("the last transaction to be older than a drill may be",
                  lambda: self.idle_seconds() > DRILL_AGE_MAX_S + 5, 300, poll_s=5)
-        self.jambi.shell(printed(OLD_RELEASES, "kembarctl drill run"))
+        self.jambi.shell("kembarctl drill run")
         self.jambi.shell("systemctl start kembar-drill kembar-readiness kembar-notify")
         self.tebo.shell("systemctl start kembar-guard")
         self.wait_all_servers_safe()
@@ -250,116 +229,17 @@ class OldOffice(OfficeTest):
     def idle_seconds(self):
         return time.time() - datetime.datetime.fromisoformat(self.ask(self.jambi, "cut list")[0]["time"]).timestamp()
 
-
-class From030(OldOffice):
-    VERSION, WARM_ROLE = "0.3.0", ("kembar_standby", f"PASSWORD '{WARM_PASSWORD}'")
-
-    def test_no_extra_step_is_needed(self):
-        self.set_up_office().add_receivers("tebo", "jambi")
-        self.use_the_office("catatan/1", "catatan/2")
-        for server in (self.jambi, self.tebo):
-            self.upgrade(server)
-            self.assert_safe_with_the_same_answers(server)
-        self.assert_all_goes_on()
-
-
-class From040(OldOffice):
-    VERSION, WARM_ROLE = "0.4.0", From030.WARM_ROLE
-
-    def take_extra_steps(self):
-        self.tebo.shell(printed(OLD_RELEASES, "kembarctl protect") + " --yes")
-
     def test_an_upgrade_and_a_takeover(self):
         self.set_up_office().add_receivers("tebo", "jambi")
         self.use_the_office("catatan/1", "catatan/2")
         for server in (self.jambi, self.tebo):
             self.upgrade(server)
             self.assert_safe_with_the_same_answers(server)
-        self.take_extra_steps()
         self.assert_all_goes_on()
         had = row_sums(self.tebo, self.application.psql, DATABASE), file_sums(self.tebo, UPLOADS)
         self.tebo.power_off()
         done = self.ask(self.jambi, "--yes takeover --to jambi --without tebo")
         self.assertEqual((row_sums(self.jambi, "psql", done["database"]), file_sums(self.jambi, done["dir"])), had)
-
-
-class From050(From040):
-    VERSION = "0.5.0"
-
-    def take_extra_steps(self):
-        """The page has none for this version."""
-
-
-class From060(From050):
-    VERSION = "0.6.0"
-
-
-class From070(From050):
-    VERSION = "0.7.0"
-
-
-class From080(From050):
-    VERSION = "0.8.0"
-
-
-class From090(From050):
-    VERSION = "0.9.0"
-
-
-class From020(OldOffice):
-    VERSION, WARM_ROLE = "0.2.0", ("kembar", "REPLICATION")
-
-    def test_the_steps_of_the_page_are_enough(self):
-        self.shared = {"/srv/antara": self.packages_of("0.3.0", {"jambi": SYSTEMS["jambi"]})[0]}
-        self.set_up_office()
-        self.application.sql("CREATE SCHEMA reports; CREATE UNLOGGED TABLE reports.cache (id int PRIMARY KEY)")
-        self.tebo.shell(f"cd {UPLOADS}/1; ln -s *.pdf latest.pdf", USER)
-        self.use_the_office("transaction/sp2d-17", "table/harga-satuan", "sequence/1", "catatan/1")
-
-        self.upgrade(self.jambi)
-        self.wait_announced_alarms(self.jambi, {"no-notifier": "warning", "sink-fails": "warning"})
-        self.assertRegex(json.dumps(self.status(self.jambi)["alarms"]), "waits for another role.*" + PAGE)
-        self.say_who_gets_the_alarms(self.jambi)
-        self.give_the_warm_database_a_role(self.jambi)
-        self.assert_safe_with_the_same_answers(self.jambi)
-
-        self.upgrade(self.tebo)
-        self.wait_announced_alarms(self.tebo, {"no-notifier": "warning", "tables-not-captured": "critical",
-                                               "files-not-recorded": "critical"})
-        accepting = Terminal(self.tebo, printed(OLD_RELEASES, "kembarctl acknowledge *", SITE="tebo"))
-        accepting.answer("Type accept .*: ", "accept\n")
-        accepting.finish()
-        edit_agent_file(self.tebo, "exclude")
-        self.tebo.shell(printed(OLD_RELEASES, "systemctl restart *"))
-        self.assert_safe_with_the_same_answers(self.tebo)
-
-        self.let_0_3_0_build_the_index(self.jambi)
-        self.upgrade(self.jambi)
-        self.assert_safe_with_the_same_answers(self.jambi)
-        self.assert_all_goes_on()
-
-    def say_who_gets_the_alarms(self, server):
-        server.shell(printed(OLD_RELEASES, "install * /etc/kembar/notify.toml"))
-        enter_address(server, printed(OLD_RELEASES, "vi *").split()[1])
-        server.shell(printed(OLD_RELEASES, "runuser * --test"))
-        self.assertIn(f"piket@{server.name}.example", [one["to"] for one in self.mailboxes[server.name].messages()])
-
-    def give_the_warm_database_a_role(self, server):
-        server.shell(printed(OLD_RELEASES, "systemctl stop *"))
-        statements = printed(OLD_RELEASES, "*CREATE ROLE *", {"'PASSWORD'": f"'{WARM_PASSWORD}'"})
-        server.shell(printed(OLD_RELEASES, "runuser * psql *") + f" -v ON_ERROR_STOP=1 <<'END'\n{statements}END")
-        server.shell(printed(OLD_RELEASES, "chown *"))
-        server.shell(printed(OLD_RELEASES, "chmod *"))
-        edit_agent_file(server, "dsn")
-        server.shell(printed(OLD_RELEASES, "systemctl start *"))
-        self.assertNotIn(WARM_PASSWORD, server.try_shell(f"cat {AGENT}", "postgres").out)
-
-    def let_0_3_0_build_the_index(self, server):
-        """That index lacks most items of the office's own program."""
-        self.upgrade(server, "/srv/antara", "--allow-downgrades")
-        self.wait_all_servers_safe()
-        shown = self.ask(server, f"package show bayar/1 --at {server.name}")
-        self.assertEqual([one["item"] for one in shown["items"]], ["catatan/1"])
 
 
 if __name__ == "__main__":

@@ -87,6 +87,12 @@ class Documents {
     }
   }
   void Carry(Site* site, blob::Send& send) {
+    // The own link says when a piece has left.
+    if (const auto* piece = std::get_if<blob::Piece>(&send.message)) {
+      Deliver(Find(send.peer), site, kMs, [this, peer = send.peer, sent = piece->sent](Site* own) {
+        Step(own, blob::Received{peer, blob::PieceAck{sent}});
+      });
+    }
     if (time_.now_us() < kFaultsUs && random_.PerMille(20)) return;  // a full queue
     // A link keeps the order of pieces and offers.
     const bool ordered = std::holds_alternative<blob::Piece>(send.message) ||

@@ -64,9 +64,9 @@ class AgentDaemon final : public Daemon {
     const auto alarms = [this](const HttpQuery&) { return AlarmsJsonOf(Reports()); };
     const auto metrics = [this, name = config_.name](const HttpQuery&) { return Metrics(name); };
     if (socket) {
-      http_ = std::make_unique<HttpServer>(
-          *std::move(socket),
-          HttpPages{{"/alarms", alarms}, {"/healthz", health}, {"/metrics", metrics}});
+      ASSIGN_OR_RETURN(http_, HttpServer::Start(*socket, HandlerOfPages({{"/alarms", alarms},
+                                                                         {"/healthz", health},
+                                                                         {"/metrics", metrics}})));
     }
     return "agent=" + config_.name + " http=" + (http_ ? http_->address() : "-");
   }

@@ -46,22 +46,10 @@ class NodeArchiveSource final : public archive::ArchiveSource {
   Result<Digest> RootAt(uint64_t records) override {
     auto request = client::RequestFor<v1::TreeProofRequest>(log());
     request.set_size(records);
-    const auto proof = client::Call(node_->tender.get(), &v1::Tender::Stub::TreeProof, request,
-                                    handle_.timeout(), Msg("ask for the Merkle root"));
-    if (proof.ok() && proof->root().size() == sizeof(Digest)) return DigestFromBytes(proof->root());
-    if (proof.status().code() != Code::kUnimplemented) RETURN_IF_ERROR(proof.status());
-    // An older node gives only its records.
-    merkle::Frontier tree;
-    RETURN_IF_ERROR(Read(1, records, [&tree](const Entry& entry) {
-      if (!entry.frame.empty()) {
-        archive::AddToTree(entry.frame, &tree);
-        return true;
-      }
-      Result<merkle::Frontier> after = archive::TreeOfEdge(entry.last_lost, entry.edge);
-      if (after.ok()) tree = *after;
-      return after.ok();
-    }));
-    if (tree.size() == records) return tree.Root();
+    ASSIGN_OR_RETURN(const auto proof,
+                     client::Call(node_->tender.get(), &v1::Tender::Stub::TreeProof, request,
+                                  handle_.timeout(), Msg("ask for the Merkle root")));
+    if (proof.root().size() == sizeof(Digest)) return DigestFromBytes(proof.root());
     return Status(Code::kUnavailable, Msg("the node has not sent its newest records"));
   }
 
@@ -103,7 +91,7 @@ class NodeArchiveSource final : public archive::ArchiveSource {
       }
       const auto answer = client::Call(node_->blob.get(), &v1::Blob::Stub::FirstUses, request,
                                        handle_.timeout(), Msg::Plain(site_));
-      // An older node lacks the call, or refuses it. One that has just started may be behind.
+      // A node that has just started may be behind.
       if (!answer.ok() || answer->checked_to() < to ||
           answer->indices_size() != request.digests_size()) {
         RETURN_IF_ERROR(ListFirstUses(to));
@@ -131,7 +119,6 @@ class NodeArchiveSource final : public archive::ArchiveSource {
       const auto answer = client::Call(node_->checkpoints.get(), &v1::Checkpoints::Stub::Get,
                                        client::RequestFor<v1::CheckpointsRequest>(log()),
                                        handle_.timeout(), Msg("ask for the checkpoint"));
-      if (answer.status().code() == Code::kUnimplemented) return KeptCheckpoints();
       RETURN_IF_ERROR(answer.status());
       std::string text;
       for (const std::string& key : answer->keys()) text += key + "\n";

@@ -25,11 +25,6 @@ Result<Response> AskAboutErasure(const client::LogHandle& handle, const client::
                                  const Request& request, Code passing,
                                  const client::Deadline& give_up) {
   if (!site.reachable) return site.error.Prepend(Msg::Plain(site.label()));
-  if (ReleaseOf(site.status).newest_protocol < kErasureFeature.protocol) {
-    return Status(Code::kPrecondition,
-                  Msg("{} runs an earlier version, so releases of contents wait", {site.label()}),
-                  Msg("upgrade all sites first; kembarctl status names their versions"));
-  }
   const auto node = handle.cluster()->Stubs(site.address);
   for (client::Backoff backoff;;) {
     Result<Response> answer = client::Call(node->erasure.get(), method, request, handle.timeout(),

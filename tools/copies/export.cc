@@ -159,14 +159,12 @@ Status LeaveOutOfExport(const ErasedPuts& erased, const std::string& dir, LogCop
       Msg("export into an empty directory, and then delete this copy; see kembarctl release list")};
 }
 
-// A node of an older version signs nothing.
 Status CopyCheckpoints(const client::LogHandle& handle, client::NodeStubs* node,
                        const std::string& path) {
   auto request = client::RequestFor<v1::CheckpointsRequest>(handle.log());
   request.set_with_kept(true);
   const auto answer = client::Call(node->checkpoints.get(), &v1::Checkpoints::Stub::Get, request,
                                    handle.timeout(), Msg("copy the signed checkpoints"));
-  if (answer.status().code() == Code::kUnimplemented) return {};
   RETURN_IF_ERROR(answer.status());
   return answer->kept().empty() ? Status() : WriteFile(path, answer->kept());
 }

@@ -21,7 +21,6 @@ namespace kembar::copies {
 namespace {
 
 constexpr size_t kCarriedChunksInCall = 4'096;
-constexpr uint32_t kNeedsProtocol = 5;  // a node with this one has Blob.Needs
 constexpr uint64_t kUnreadNamedMax = 20;
 constexpr client::Millis kCarriedShownEvery{250};
 constexpr client::Millis kFreeSpacePollInterval{5'000};
@@ -52,10 +51,8 @@ class ContentsImporter {
     uint64_t unrecorded = 0;
     for (const auto& capture : status().proof().captures()) unrecorded += capture.left_bytes();
     const Status named = ReadNamed();
-    // Without the right to read records, UseOf asks Blob.Needs. An older node lacks that call, so
-    // there the refusal stays an error.
-    may_read_ =
-        named.code() != Code::kDenied || site_.status.release().newest_protocol() < kNeedsProtocol;
+    // Without the right to read records, UseOf asks Blob.Needs.
+    may_read_ = named.code() != Code::kDenied;
     if (may_read_) RETURN_IF_ERROR(named);
     RETURN_IF_ERROR(FindHeld());
     if (FeedsPrimary()) {
@@ -297,9 +294,7 @@ class ContentsImporter {
   }
 
   Status TakeChunk(const Digest& digest, std::string_view bytes) {
-    // An older primary offers the chunks of a larger call to its mirrors, also foreign ones.
-    const size_t most = FeedsPrimary() ? kChunkBytesMax : kPutBytesMax;
-    if (waiting_bytes_ + bytes.size() > most || waiting_.size() == kCarriedChunksInCall) {
+    if (waiting_bytes_ + bytes.size() > kPutBytesMax || waiting_.size() == kCarriedChunksInCall) {
       RETURN_IF_ERROR(Flush());
     }
     ASSIGN_OR_RETURN(const ChunkUse use, UseOf(digest));

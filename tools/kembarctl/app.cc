@@ -221,11 +221,9 @@ int RunAndShow(const CommandLine::Run& run, const CommandTraits& traits, Context
     return client::LabelsOrKeys(context->handle, packages);
   });
   const auto losses = std::make_shared<client::DamageLosses>();
-  const auto ignored = std::make_shared<client::IgnoredRecords>();
   if (traits.past_damage) context->handle = context->handle.PastDamage(losses);
-  if (traits.restores) context->handle = context->handle.NotingIgnored(ignored);
   Result<Answer> answer = run(context);
-  if (traits.restores && answer.ok()) NameIgnored(context->handle, ignored.get(), &*answer);
+  if (traits.restores && answer.ok()) NameIgnored(context->handle, &*answer);
   return Show(traits, *context, WithLosses(std::move(answer), losses->list()));
 }
 

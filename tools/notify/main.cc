@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembar-notify: tells people by e-mail and by webhook that something is wrong, once, and
 // when it is over. A timer runs it every minute at each site (docs/more/notify.md).
-#include <getopt.h>
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
-#include <array>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <sstream>
 
 #include "node/service/clock.h"
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/language.h"
+#include "node/service/wrap_text.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
@@ -31,26 +32,6 @@ namespace kembar::notify {
 namespace {
 
 constexpr int kDelivered = 0, kNotAllDelivered = 1, kWrongSetUp = 2;
-
-constexpr char kNotifyHelp[] = R"(Usage: kembar-notify [--config FILE] [--state FILE] [--test]
-
-Tells people by e-mail and by webhook that something is wrong, once,
-and when it is over.
-
-Options:
-  --config FILE  who is told (default: /etc/kembar/notify.toml)
-  --state FILE   what each receiver knows already
-                 (default: /var/lib/kembar/notify.json)
-  --test         check the configuration, and send each receiver a message now
-  -h, --help     show this text
-  --version      show the version
-
-Exit status: 0, everything was delivered; 1, something was not;
-2, the configuration is wrong.
-
-Example:
-  runuser -u kembar -- kembar-notify --test
-)";
 
 struct NotifyOptions {
   std::string config = "/etc/kembar/notify.toml";
@@ -67,29 +48,32 @@ void Complain(const Msg& text, bool error = true) {
 
 // Returns the exit status if the program has nothing more to do.
 std::optional<int> ReadOptions(int argc, char** argv, NotifyOptions* options) {
-  const std::array<option, 6> known = {{{"config", required_argument, nullptr, 'c'},
-                                        {"state", required_argument, nullptr, 's'},
-                                        {"test", no_argument, nullptr, 't'},
-                                        {"help", no_argument, nullptr, 'h'},
-                                        {"version", no_argument, nullptr, 'v'},
-                                        {}}};
-  int option_char = 0;
-  opterr = 0;  // its own errors are English
-  while ((option_char = getopt_long(argc, argv, "h", known.data(), nullptr)) != -1 &&
-         option_char != '?') {
-    if (option_char == 'c') options->config = optarg;
-    if (option_char == 's') options->state = optarg;
-    if (option_char == 't') options->test = true;
-    if (option_char == 'h' || option_char == 'v') {
-      std::fputs(option_char == 'h' ? kNotifyHelp : "kembar-notify " KEMBAR_VERSION "\n", stdout);
-      return 0;
-    }
+  CLI::App app(
+      "Tells people by e-mail and by webhook that something is wrong, once, and when it is over.",
+      "kembar-notify");
+  app.footer(
+      "Exit status: 0, everything was delivered; 1, something was not; 2, the configuration is "
+      "wrong.\n\nExample:\n  runuser -u kembar -- kembar-notify --test");
+  app.set_version_flag("--version", "kembar-notify " KEMBAR_VERSION, "Print the version and exit");
+  app.add_option("--config", options->config, "Who is told (default: " + options->config + ")")
+      ->type_name("FILE");
+  app.add_option("--state", options->state,
+                 "What each receiver knows already (default: " + options->state + ")")
+      ->type_name("FILE");
+  app.add_flag("--test", options->test,
+               "Check the configuration, and send each receiver a message now");
+  try {
+    app.parse(argc, argv);
+    return std::nullopt;
+  } catch (const CLI::Success& done) {
+    std::ostringstream help;
+    const int code = app.exit(done, help);
+    std::fputs(WrapHelp(help.str()).c_str(), stdout);
+    return code;
+  } catch (const CLI::ParseError& error) {
+    Complain(ParserMsg(error.what()) + "; " + Msg("see {} --help", {"kembar-notify"}));
+    return kWrongSetUp;
   }
-  if (option_char == -1 && optind == argc) return std::nullopt;
-  const char* const word = argv[option_char == -1 ? optind : std::max(optind - 1, 1)];
-  Complain(Msg("{} is not known, or lacks its value", {Quoted(word)}) + "; " +
-           Msg("see {} --help", {"kembar-notify"}));
-  return kWrongSetUp;
 }
 
 // What the file leaves out is taken from where kembarctl takes it.

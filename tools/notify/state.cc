@@ -41,36 +41,6 @@ AlarmNotice DecodeNotice(const nlohmann::json& json) {
   return notice;
 }
 
-// The key that a new alarm had before an upgrade; empty: none. An upgraded agent may report a
-// lasting alarm in other words, and with its cause.
-std::string FormerKeyOf(const AlarmNotice& alarm, const Observation& seen,
-                        const NotifyState& state) {
-  if (state.alarms.contains(alarm.former_key) || alarm.source.empty() || alarm.cause.empty())
-    return alarm.former_key;
-  for (const auto& [key, old] : state.alarms) {
-    if (old.log == alarm.log && old.id == alarm.id && old.source == alarm.source &&
-        old.cause.empty() && !seen.alarms.contains(key))
-      return key;
-  }
-  return "";
-}
-
-// An older release has kept no subjects. If its text still holds, they are no news.
-void RenameAlarm(const AlarmNotice& alarm, const std::string& from, const std::string& to,
-                 NotifyState* state) {
-  auto entry = state->alarms.extract(from);
-  if (entry.empty()) return;
-  const bool same = entry.mapped().text.english == alarm.former_text;
-  entry.key() = to;
-  state->alarms.insert(std::move(entry));
-  for (auto& [name, receiver] : state->receivers) {
-    if (receiver.known.erase(from) == 0) continue;
-    receiver.known.insert(to);
-    if (!same) continue;
-    for (const auto& subject : alarm.subjects) receiver.subjects[to].insert(subject.first);
-  }
-}
-
 // A node turns an alarm into a note when a person has accepted the loss (the "gap").
 bool HasBecomeNote(const AlarmNotice& alarm, const Observation& seen) {
   return std::ranges::any_of(seen.notes, [&alarm](const LogNote& note) {
@@ -316,7 +286,6 @@ void NotifyState::NoteTest(const NotifyState& tested) {
 void NotifyState::Remember(const Observation& seen, int64_t now) {
   hub_nodes = seen.hub_nodes;
   for (const auto& [key, alarm] : seen.alarms) {
-    if (!alarms.contains(key)) RenameAlarm(alarm, FormerKeyOf(alarm, seen, *this), key, this);
     const auto before = alarms.find(key);
     AlarmNotice kept = alarm;
     kept.first = kept.last = now;

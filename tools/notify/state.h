@@ -70,8 +70,6 @@ struct AlarmNotice {
   std::string source = {};  // the capture that it is about; may be empty
   // A restart could be the cause, and the site has been away for so long; negative: nobody knows.
   std::optional<int64_t> away_s = {};
-  std::string former_key = {};   // its key in the state file of an older release; may be empty
-  std::string former_text = {};  // its English text in that file
   std::string cause = {};        // its name (cause.h); may be empty
   // Of the subjects that are packages; unset: the alarm is not there now. They are read on first
   // use.

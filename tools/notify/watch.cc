@@ -133,9 +133,7 @@ void AddAlarmRow(const common::LogView& view, const common::AlarmRow& row,
       .log = view.log,
       .id = row.id,
       .text = {view.log + ": " + ReadableText(shown.english), view.log + ": " + shown.indonesian},
-      .advice = steps,
-      .former_key = AlarmKey(view.log, row.id, text),
-      .former_text = view.log + ": " + text};
+      .advice = steps};
   if (row.alarm) {
     for (const std::string& subject : row.alarm->subjects) notice.subjects[subject] = {};
     notice.source = CaptureOf(*row.alarm);
@@ -214,9 +212,7 @@ void AddPeersWithoutLog(const client::NodeView& node, Observation* seen) {
         .severity = std::string(SeverityName(SeverityOf(*alarm))),
         .id = reported.id(),
         .text = InBoth(AlarmMsg(*alarm)),
-        .advice = InBoth(AdviceOf(*alarm)),
-        .former_key = AlarmKey("", reported.id(), reported.text()),
-        .former_text = reported.text()};
+        .advice = InBoth(AdviceOf(*alarm))};
   }
 }
 

@@ -118,7 +118,6 @@ struct BucketFacts {
   uint64_t local_bytes = 0;        // how much they take
   uint64_t packs = 0;              // how many packs are in the bucket
   uint64_t bytes = 0;              // their size
-  uint64_t old_bytes = 0;          // the size of the blob files whose chunks are not in packs yet
   uint64_t writes = 0, reads = 0, deletions = 0, failures = 0;  // requests since the start
   std::string not_erased = {};  // why packs that are not needed any more stay; empty: none do
 };

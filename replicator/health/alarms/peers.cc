@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "replicator/base/cause.h"
-#include "replicator/schema/released_phrases.h"
+#include "replicator/schema/protocols.h"
 
 namespace kembar {
 namespace {

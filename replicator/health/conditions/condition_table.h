@@ -44,7 +44,6 @@ struct Row {
     info.traits = traits;
     return *this;
   }
-  // A note keeps the severity with which the nodes of older releases raise it.
   constexpr Row& AsNote() {
     info.demand = Demand::kNothing;
     return *this;

@@ -15,7 +15,6 @@
 #include "replicator/health/conditions/gaps.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -46,7 +45,8 @@ Alarm AlarmOf(const Json& entry) try {
   if (const ConditionInfo* info = FindCondition(id, alarm.values.size())) {
     alarm.condition = info->condition;
     alarm.subjects = entry.value("subjects", std::vector<std::string>());
-    return WithCause(std::move(alarm), entry.value("cause", ""));
+    alarm.cause = CauseNamed(entry.value("cause", ""));
+    return alarm;
   }
   std::string text = id;
   for (const std::string& value : alarm.values) text += " " + value;
@@ -121,13 +121,6 @@ const std::string& Alarm::Get(Field field) const {
 std::string CaptureOf(const Alarm& alarm) {
   if (alarm.source.empty()) return alarm.Get(Field::kSource);
   return alarm.source.starts_with(kStandbyPrefix) ? "" : alarm.source;
-}
-
-Alarm WithCause(Alarm arrived, std::string_view cause_name) {
-  arrived.cause = CauseNamed(cause_name);
-  if (cause_name.empty() && arrived.Has(trait::kHasCauses))
-    arrived.cause = CauseInReleasedText(arrived.Get(Field::kReason));
-  return arrived;
 }
 
 std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures,

@@ -314,8 +314,6 @@ bool IsNote(const Alarm& alarm);
 Alarm WithoutFileNames(Alarm alarm);
 // The capture that it is about; empty: none.
 std::string CaptureOf(const Alarm& alarm);
-// For an alarm of another program. One of an older release names no cause, so its text is read.
-Alarm WithCause(Alarm arrived, std::string_view cause_name);
 // What to do about this alarm alone, as one line. situation.h also knows the office.
 Msg AdviceOf(const Alarm& alarm);
 // The section of the runbook that says more.
@@ -332,7 +330,7 @@ std::string IdentityOf(const Alarm& alarm);
 Severity SeverityOf(const Alarm& alarm);
 // The sentence with the alarm's values. For a capture it also gives the source and the start time.
 Msg AlarmMsg(const Alarm& alarm);
-// The released text, for other programs.
+// For other programs.
 inline std::string AlarmText(const Alarm& alarm) { return AlarmMsg(alarm).English(); }
 // For a person.
 inline std::string AlarmText(const Alarm& alarm, Language language) {

@@ -2,7 +2,6 @@
 // conditions_capture.cc — the rows about the work of the agent, and the packages; see
 // condition_table.h.
 #include "replicator/health/conditions/condition_table.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar::condition_table {
 namespace {
@@ -139,7 +138,7 @@ constexpr Row kCaptureRows[] = {
         .Is(trait::kCaptureLag | trait::kPublic)
         .Steps(kWaitForAgent),
     Row(kInitialSync, "first-copy", kWarning, Layer::kCapture)
-        .Says(kInitialSyncRuns)
+        .Says(MsgPattern("the initial sync is not finished"))
         .Means(kMeaningOfNoSource)
         .Steps(kWaitForAgent),
     Row(kRestartWillFail, "restart-will-fail", kWarning, Layer::kAccess)

@@ -132,7 +132,7 @@ const SituationFacts::Site* SituationFacts::Find(const std::string& name) const 
   return found == sites.end() ? nullptr : &*found;
 }
 
-// An older node does not report `office.application`. Then the primary site is assumed.
+// If no site is known to run SPSE, the primary site is assumed.
 const std::string& SituationFacts::Application() const {
   return Find(office.application) != nullptr ? office.application : primary;
 }

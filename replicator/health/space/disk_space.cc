@@ -7,7 +7,6 @@
 #include "replicator/base/msg.h"
 #include "replicator/base/quota_allowance.h"
 #include "replicator/base/time.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -58,14 +57,13 @@ LogShare DiskLimits::Of(const std::string& log) const {
   return others;
 }
 
-// Released programs look for "nearly full" in it.
 std::string WhyDiskRefuses(const DiskUse& disk) {
   if (!disk.fill.unmeasured.empty()) {
     return Msg("the disk counts as nearly full, because it cannot be measured: {}",
                {Msg::Finished(disk.fill.unmeasured)})
         .English();
   }
-  if (!IsOutOfInodes(disk.fill, /*was_full=*/true)) return kDiskNearlyFull;
+  if (!IsOutOfInodes(disk.fill, /*was_full=*/true)) return Msg("disk nearly full").English();
   return Msg("disk nearly full: it has no free inodes").English();
 }
 
@@ -92,7 +90,8 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
     space.quota_bytes = share.quota_bytes;
     const uint64_t allowance = QuotaAllowance(share.quota_bytes);
     const bool is_over = share.quota_bytes != 0 && space.bytes > share.quota_bytes;
-    if (is_over) space.contents_refused = Msg(kOverQuota, {SizeText(share.quota_bytes)}).English();
+    if (is_over)
+      space.contents_refused = Msg("over its quota of {}", {SizeText(share.quota_bytes)}).English();
     uint64_t spare = reserve / kSpareDivisor;
     if (now->full) {
       space.refused = WhyDiskRefuses(*now);
@@ -100,7 +99,7 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
       space.refused = space.contents_refused;
       spare = allowance;
     } else if (others != 0 && now->free_bytes < reserve + others + (was_refused ? slack : 0)) {
-      space.refused = Msg(kReservedForOthers).English();
+      space.refused = Msg("what is free on the disk is reserved for other logs").English();
     }
     if (space.refused.empty()) continue;
     space.contents_refused = space.refused;

@@ -6,6 +6,7 @@ import re
 
 from cluster import main, program, run, wait_for
 from local_office import tree
+from page_case import committee_of
 from pg_case import DATABASE, PgTest
 from spse_office import open_spse_office
 from waits import wait_recorded
@@ -20,6 +21,7 @@ class TenderCodes(PgTest):
         super().setUp()
         self.office = open_spse_office(self)
         self.cluster, self.tebo, self.spse = self.office.cluster, self.office.tebo, self.office.application.spse
+        self.committee = committee_of(self.cluster)
 
     def narrow(self, *words):
         done = run(program("kembarctl"), "--node", self.cluster.addresses, *map(str, words), env={"COLUMNS": "80"})
@@ -27,7 +29,7 @@ class TenderCodes(PgTest):
         return done.out
 
     def page(self, site, state):
-        return self.cluster[site].get(f"/?lang=en&state={state}")[1]
+        return self.committee(site, f"/?lang=en&state={state}")
 
     def test_codes_and_titles(self):
         self.check_lists()

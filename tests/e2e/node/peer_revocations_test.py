@@ -12,17 +12,31 @@ import time
 import types
 
 from access_case import AccessCase
-from chaos_rpc import Connection, Fields, Refused, data, number
+from chaos_rpc import Connection, Fields, Refused, data, number, read_varint
 from cluster import HANG_S, main, wait_for
 from raw_grpc import ACK, DATA, END_STREAM, HEADERS, PING, SETTINGS, _frame
 
 STATUS = "/kembar.v1.Admin/Status"
 CONFIRMED, OTHER_CA, OWN_CA, OTHER_NODE, NOT_EARLIER, FUTURE, TOO_MANY = 1, 3, 4, 5, 6, 7, 8
+WHOLE_MESSAGES, ACKNOWLEDGED, KEPT, RESUMED = 1, 8, 16, 32
+
+
+def packet(message, head=bytes([WHOLE_MESSAGES])):
+    """See replicator/link/packet.h."""
+    return data(40, head + data(1, message)[1:])
+
+
+def messages_in(received):
+    """The first packets of a link are not compressed, and all their numbers but the lengths have one byte."""
+    flags = received[0] if received else 0
+    rest = received[1 + (flags & (ACKNOWLEDGED | KEPT | RESUMED)).bit_count():]
+    while flags & 3 == WHOLE_MESSAGES and rest:
+        size, at = read_varint(rest, 0)
+        yield Fields(rest[at:at + size])
+        rest = rest[at + size:]
 
 
 class MockPeer(Connection):
-    """A node that sends whole messages, as one of protocol 2 does."""
-
     def verdicts(self, name, uuid, revocations):
         stream, opening = self._begin("/kembar.v1.Replication/Link", HANG_S)
         self._socket.sendall(opening)
@@ -32,9 +46,10 @@ class MockPeer(Connection):
             for at in range(0, len(body), 16_000):
                 self._socket.sendall(_frame(DATA, 0, stream, body[at:at + 16_000]))
 
-        send(data(2, data(1, name) + data(2, uuid) + number(3, 1) + data(7, "mock") + number(8, 2)))
-        send(data(60, number(1, 7) + b"".join(
-            data(2, data(1, f"spiffe://{who}") + number(3, int(until) * 10**6)) for who, until in revocations)))
+        send(data(2, data(1, name) + data(2, uuid) + number(3, 1) + data(7, "mock") + number(8, 6)))
+        send(packet(data(60, number(1, 7) + b"".join(
+            data(2, data(1, f"spiffe://{who}") + number(3, int(until) * 10**6)) for who, until in revocations)),
+                    bytes([WHOLE_MESSAGES | KEPT | RESUMED, 0, 0])))
         body = b""
         while True:
             kind, flags, _, payload = self._read_frame()
@@ -44,11 +59,11 @@ class MockPeer(Connection):
             body += payload if kind == DATA else b""
             while len(body) >= 5 and len(body) >= (end := 5 + int.from_bytes(body[1:5], "big")):
                 first, body = Fields(body[5:end]), body[end:]
-                for message in (first, *first.messages(19)):
+                for message in messages_in(first.bytes(40)):
                     for answer in message.messages(61):
                         return list(answer.bytes(2))
                     if message.messages(8):
-                        send(data(8, number(1, time.time_ns() // 1000)))
+                        send(packet(data(8, number(1, time.time_ns() // 1000))))
 
 
 class PeerRevocationsTest(AccessCase):

@@ -155,7 +155,7 @@ class SecurityTest(ClusterTest):
                 "without an identity": self.sign("DNS:siti"),
                 "with two identities": self.sign(f"{siti},URI:spiffe://{JAMBI}/person/budi")}.items():
             self.assertNotIn("answered: ", self.refusal(tebo, status, b"", certificate), what)
-        self.assertIn(f"connection_refused caller=spiffe://{TEBO}/person/siti why='the certificate is refused: no authority",
+        self.assertIn(f"connection_refused caller=spiffe://{TEBO}/person/siti why='the certificate is refused: no CA",
                       tebo.log_tail(1000))
         old = self.context(self.siti)
         old.maximum_version = ssl.TLSVersion.TLSv1_2
@@ -255,14 +255,14 @@ class SecurityTest(ClusterTest):
         wait_for("the mistake to be noticed", lambda: "does not hold the key of" in tebo.log_tail(50))
         self.cluster.ctl("status", node="tebo")
         self.path("tebo.certificate", self.read(pem))
-        wait_for("a warning that it ends soon", lambda: "certificate ends in 19 days" in
+        wait_for("a warning that it ends soon", lambda: "certificate expires in 19 days" in
                  self.cluster.try_ctl("check", node="tebo").out)
         self.cluster.ctl("status", node="tebo")
         self.assertEqual(tebo.log_tail(1000).count("link_up"), links)
 
     def greet(self, node, name, certificate, uuid="uuid"):
         """The first message of a peer."""
-        self.refusal(node, "/kembar.v1.Replication/Link", data(2, data(1, name) + data(2, uuid) + b"\x18\x01"),
+        self.refusal(node, "/kembar.v1.Replication/Link", data(2, data(1, name) + data(2, uuid) + b"\x18\x06"),
                      certificate)
 
     def a_stolen_name(self, _tebo, jambi):
@@ -317,7 +317,7 @@ class SecurityTest(ClusterTest):
             return connection
 
         tono, wati = (self.make(TEBO, "person", TEBO, name) for name in ("tono", "wati"))
-        callers = {"may not call": tono, "it is revoked": wati, "no authority of": self.rina}
+        callers = {"may not call": tono, "it is revoked": wati, "no CA of": self.rina}
         opened = {why: served(pem) for why, pem in callers.items()}
         self.grant("tebo", (f"{TEBO}/person/tono", "[]", ""))
         self.trust(self.trusted + self.revoke(wati))

@@ -159,11 +159,11 @@ class NotifyTest(NotifyCase):
     def test_a_login_is_plain_and_a_refused_one_waits(self):
         """Curl_sasl_start, in curl's lib/curl_sasl.c, prefers CRAM-MD5, and a refusal ends the login."""
         cluster, mail = self.make_cluster("tebo"), self.serve(MailServer)
-        self.configure(cluster, mail_to(mail.port, 'user = "kembar"\npassword = "salah"'))
+        self.configure(cluster, mail_to(mail.port, 'user = "kembar"\npassword = "salah"\nverify = false'))
         for minutes, logins in ((0, 1), (1, 1), (15, 2), (15, 2)):
             self.assertIn("535 5.7.8", self.notify(code=1, minutes=minutes).err)
             self.assertEqual(mail.logins, [("salah", False)] * logins)
-        self.configure(cluster, mail_to(mail.port, 'user = "kembar"\npassword = "rahasia"'))
+        self.configure(cluster, mail_to(mail.port, 'user = "kembar"\npassword = "rahasia"\nverify = false'))
         self.notify()
         self.assertEqual(len(mail.received), 1, "a corrected password does not wait")
         mail.offers = "CRAM-MD5"

@@ -77,8 +77,6 @@ TEST(AgentConfig, TakesTheKeysOfTheFirstRelease) {
   ASSERT_OK(config);
   EXPECT_FALSE(config->postgres->audit_repair);
   EXPECT_TRUE(common::ParseConfig(kSmall, "a.toml")->postgres->audit_repair);
-  EXPECT_NE(Error(text + "references_every_s = 0\n").find("documents.references_every_s"),
-            std::string::npos);
 }
 
 constexpr char kStandbyConfig[] =

@@ -85,7 +85,7 @@ TEST(Churn, TheLineKeepsOldPatternsAndMatchesAnyName) {
       AlarmText(alarm),
       "the versions of d%22.sql, logs/a%20b.log take 50 MB a day at each site. In [documents] "
       "of agent.toml, the line " +
-          line + " ends that");
+          line + " excludes them");
   EXPECT_NE(AlarmText(alarm, Language::kIndonesian).find(line), std::string::npos);
   for (const std::string path : {"{key}/a**b", "**", "caf\xe9\n.log", "résumé"}) {
     const Result<mapping::PathPattern> pattern = mapping::PathPattern::Parse(PatternForPath(path));

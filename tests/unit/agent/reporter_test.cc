@@ -182,7 +182,7 @@ class BothDiariesTest : public ::testing::Test {
       if (!files_stuck_) files_.captured_us = now_us - kSecond;
       if (!rows_stuck_) rows_.captured_us = rows_.progress_us = now_us - 3 * kSecond;
       for (const v1::Draft& draft : ReportScheduler::PollBoth(
-               {&of_files_, &files_}, {&of_rows_, &rows_}, joint_, {now_us, second_ * 1'000})) {
+               {&of_files_, &files_}, {&of_rows_, &rows_}, {now_us, second_ * 1'000})) {
         ++records;
         CarriedReports all = DecodeCarriedReports(draft.item(), draft.payload());
         if (draft.item().ends_with(rows_.source)) own_rows_s_ = second_;
@@ -201,7 +201,7 @@ class BothDiariesTest : public ::testing::Test {
   ComponentReport files_{.state = "watching", .source = "documents/f", .every_s = 300};
   ComponentReport rows_{.state = "streaming", .source = "postgres/epns", .every_s = 30};
   ReportScheduler of_files_, of_rows_;
-  bool joint_ = true, files_stuck_ = false, rows_stuck_ = false;
+  bool files_stuck_ = false, rows_stuck_ = false;
   int64_t second_ = 0, oldest_s_ = 0, own_rows_s_ = 0;
   std::map<std::string, std::pair<int64_t, int64_t>>
       reported_;  // the second, and the recovery point
@@ -218,13 +218,6 @@ TEST_F(BothDiariesTest, TheEndOfAFirstCopyIsARecordOfItsOwn) {
   rows_stuck_ = false;
   Run(1);
   EXPECT_EQ(own_rows_s_, 10);
-}
-
-TEST_F(BothDiariesTest, AnOlderNodeGetsARecordForEachCapture) {
-  joint_ = false;
-  EXPECT_EQ(Run(3'600), 2U * 120U);
-  EXPECT_GE(own_rows_s_, second_ - 30);
-  EXPECT_LE(oldest_s_, 33);
 }
 
 TEST_F(BothDiariesTest, NewDataOfEitherCaptureIsSafeWithinSeconds) {

@@ -195,7 +195,7 @@ std::string LinesOfMessages(const std::vector<LinkPayload>& payloads) {
   std::string text;
   for (const LinkPayload& payload : payloads) {
     v1::LinkMessage message;
-    ToProto("tebo", payload, /*compress_from=*/0, &message);
+    ToProto("tebo", payload, &message);
     text += ToHex(message.SerializeAsString()) + "\n";
   }
   return text;

@@ -304,7 +304,7 @@ TEST_F(GoldenScreens, FilesThatATakeoverLostGetOnlyTheirOwnSteps) {
   Expect("status-files-lost", [&view] { return StatusText(view, RecoveryOfDisaster(Ago(120))); });
   view.takeover->recovery->RemoveMissing(kLostBid);
   EXPECT_THAT(common::StepsText(NextSteps(common::SituationsIn(view))).English(),
-              HasSubstr("deleted by mistake"));
+              HasSubstr("deleted from the disk by mistake"));
 }
 
 TEST_F(GoldenScreens, OnlyAPlannedFailbackLeavesNoDoubtWhereSpseWorks) {

@@ -160,12 +160,6 @@ TEST_F(StatusTextTest, AMirrorThatHasLostTheLogHasNoMoment) {
   EXPECT_EQ(verdict.safe_until_us, 0);
 }
 
-TEST_F(StatusTextTest, OldNodesProveAMomentFiveMinutesEarlier) {
-  std::vector<client::NodeView> nodes = Well();
-  for (client::NodeView& node : nodes) common::LogOf(&node)->clear_proof();
-  EXPECT_THAT(Text(nodes), StartsWith("Safe: the database up to 15 Nov 2023 05:08:06 WIB"));
-}
-
 TEST_F(StatusTextTest, TwoPrimarySites) {
   std::vector<client::NodeView> nodes = Well();
   common::LogOf(&nodes[0])->set_role(v1::ROLE_PRIMARY);

@@ -37,9 +37,9 @@ SharedBatch MakeBatch(uint64_t first, const std::vector<std::string>& payloads) 
 
 EpochHistory History() { return EpochHistory({{1, 1, false}, {3, 9, true, true}}); }
 
-Result<Message> RoundTrip(const Message& in, size_t compress_from = 0) {
+Result<Message> RoundTrip(const Message& in) {
   v1::LinkMessage wire;
-  ToProto("log", in, compress_from, &wire);
+  ToProto("log", in, &wire);
   EXPECT_EQ(wire.log(), "log");
   v1::LinkMessage parsed;
   EXPECT_TRUE(parsed.ParseFromString(wire.SerializeAsString()));
@@ -47,11 +47,11 @@ Result<Message> RoundTrip(const Message& in, size_t compress_from = 0) {
   return std::get<Message>(std::move(payload));
 }
 
-v1::LinkMessage EntriesWire(size_t compress_from, const std::vector<std::string>& payloads) {
+v1::LinkMessage EntriesWire(const std::vector<std::string>& payloads) {
   Entries entries;
   entries.batch = MakeBatch(5, payloads);
   v1::LinkMessage wire;
-  ToProto("log", entries, compress_from, &wire);
+  ToProto("log", entries, &wire);
   return wire;
 }
 
@@ -117,7 +117,7 @@ TEST(ConvertLink, WhatANodeHoldsSurvives) {
   const Holding holding{
       .known_to = 900, .epoch = 7, .missing = {3, 4, 900}, .cancelled = {"00ff00ff00ff00ff"}};
   v1::LinkMessage wire, parsed;
-  ToProto("log", holding, 0, &wire);
+  ToProto("log", holding, &wire);
   ASSERT_TRUE(parsed.ParseFromString(wire.SerializeAsString()));
   EXPECT_EQ(parsed.log(), "log");
   const auto got = FromProto(&parsed);
@@ -152,7 +152,7 @@ TEST(ConvertLink, MessagesAboutChunksSurviveWithTheirLog) {
   std::vector<blob::Message> got;
   for (const blob::Message& message : sent) {
     v1::LinkMessage wire;
-    ToProto("", message, 0, &wire);
+    ToProto("", message, &wire);
     const auto payload = FromProto(&wire);
     ASSERT_OK(payload);
     got.push_back(std::get<blob::Message>(*payload));
@@ -167,29 +167,18 @@ TEST(ConvertLink, MessagesAboutChunksSurviveWithTheirLog) {
   EXPECT_EQ(std::get<blob::Piece>(got[3]).sent, 70u);
 }
 
-TEST(ConvertLink, EntriesSurvivePlainAndCompressed) {
+TEST(ConvertLink, EntriesSurvive) {
   const std::vector<std::string> payloads = {std::string(100'000, 'a'), "b", ""};
-  for (size_t compress_from : {size_t{0}, size_t{1024}}) {
-    const v1::LinkMessage wire = EntriesWire(compress_from, payloads);
-    EXPECT_EQ(wire.entries().frames_zstd().empty(), compress_from == 0);
-    v1::LinkMessage copy = wire;
-    auto got = FromProto(&copy);
-    ASSERT_OK(got);
-    const FrameBatch& batch = *std::get<Entries>(std::get<Message>(*got)).batch;
-    const SharedBatch sent = MakeBatch(5, payloads);
-    EXPECT_EQ(batch.first_index, 5u);
-    EXPECT_EQ(batch.frames, sent->frames);
-    EXPECT_EQ(batch.bytes, sent->bytes);
-    EXPECT_EQ(batch.prev_root, sent->prev_root);
-    EXPECT_EQ(batch.root, sent->root);
-  }
-}
-
-TEST(ConvertLink, WhatDoesNotCompressGoesPlain) {
-  std::mt19937_64 random(1);
-  std::string noise(200'000, '\0');
-  for (char& c : noise) c = static_cast<char>(random());
-  EXPECT_TRUE(EntriesWire(1024, {noise}).entries().frames_zstd().empty());
+  v1::LinkMessage wire = EntriesWire(payloads);
+  auto got = FromProto(&wire);
+  ASSERT_OK(got);
+  const FrameBatch& batch = *std::get<Entries>(std::get<Message>(*got)).batch;
+  const SharedBatch sent = MakeBatch(5, payloads);
+  EXPECT_EQ(batch.first_index, 5U);
+  EXPECT_EQ(batch.frames, sent->frames);
+  EXPECT_EQ(batch.bytes, sent->bytes);
+  EXPECT_EQ(batch.prev_root, sent->prev_root);
+  EXPECT_EQ(batch.root, sent->root);
 }
 
 TEST(ConvertLink, MalformedMessagesAreRefusedByName) {
@@ -198,7 +187,7 @@ TEST(ConvertLink, MalformedMessagesAreRefusedByName) {
     ASSERT_FALSE(got.ok()) << field;
     EXPECT_THAT(got.status().message(), HasSubstr(field));
   };
-  v1::LinkMessage wire = EntriesWire(0, {"a", "b"});
+  v1::LinkMessage wire = EntriesWire({"a", "b"});
   auto broken = wire;
   broken.clear_log();
   refused(broken, "log");
@@ -221,9 +210,6 @@ TEST(ConvertLink, MalformedMessagesAreRefusedByName) {
   for (int i = 0; i < 2; ++i) broken.mutable_entries()->add_history()->set_epoch(4);
   refused(broken, "history");
   broken = wire;
-  broken.mutable_entries()->set_frames_zstd("x");
-  refused(broken, "only one");
-  broken = wire;
   broken.mutable_ack()->set_durable_root("");
   refused(broken, "durable_root");
   broken = wire;
@@ -234,33 +220,10 @@ TEST(ConvertLink, MalformedMessagesAreRefusedByName) {
   refused(broken, "body");
 }
 
-TEST(ConvertLink, MalformedCompressionIsRefused) {
-  const v1::LinkMessage wire = EntriesWire(1024, {std::string(100'000, 'a')});
-  ASSERT_FALSE(wire.entries().frames_zstd().empty());
-  const auto code = [](v1::LinkMessage message) { return FromProto(&message).status().code(); };
-  auto broken = wire;
-  broken.mutable_entries()->set_frames_bytes(kEntriesBytesMax + 1);  // a bomb by its own word
-  EXPECT_EQ(code(broken), Code::kInvalid);
-  broken.mutable_entries()->set_frames_bytes(50);
-  EXPECT_EQ(code(broken), Code::kCorrupt);
-  broken = wire;
-  broken.mutable_entries()->mutable_frames_zstd()->pop_back();
-  EXPECT_EQ(code(broken), Code::kCorrupt);
-  broken.mutable_entries()->set_frames_zstd("not zstd");
-  EXPECT_EQ(code(broken), Code::kCorrupt);
-  // Every damaged byte gives a value or a Status, never a crash.
-  const std::string good = wire.entries().frames_zstd();
-  for (size_t i = 0; i < good.size(); ++i) {
-    broken = wire;
-    (*broken.mutable_entries()->mutable_frames_zstd())[i] ^= static_cast<char>(0x41);
-    (void)FromProto(&broken);
-  }
-}
-
 TEST(ConvertLink, RandomBytesNeverCrash) {
   const google::protobuf::LogSilencer quiet;  // it tells of every string that is not UTF-8
   std::mt19937_64 random(2);
-  const std::string good = EntriesWire(1024, {std::string(2'000, 'a')}).SerializeAsString();
+  const std::string good = EntriesWire({std::string(2'000, 'a')}).SerializeAsString();
   for (int round = 0; round < 20'000; ++round) {
     std::string bytes = good;
     for (int flips = 0; flips < 3; ++flips)

@@ -7,9 +7,11 @@
 
 #include "kembar/v1/replication.grpc.pb.h"
 #include "node/connection/connection.h"
+#include "node/rpc/link_codec.h"
 #include "node/rpc/links.h"
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
+#include "replicator/link/endpoint.h"
 #include "replicator/link/packet.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/engine_fixture.h"
@@ -142,6 +144,15 @@ TEST(Link, ACopiedDataDirectoryIsRefused) {
   EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", AddressOf(b))));
 }
 
+// The first packet of a link, with these pieces.
+v1::LinkMessage FirstPacket(const std::vector<link::Piece>& pieces) {
+  v1::LinkMessage message;
+  link::AppendHead({.kept = link::Parts(), .resumed = link::Parts(), .body = link::Body::kPieces},
+                   message.mutable_packet());
+  for (const link::Piece& piece : pieces) link::AppendPiece(piece, message.mutable_packet());
+  return message;
+}
+
 // A link to a node whose other end is the test.
 struct OwnLink {
   explicit OwnLink(int port, system_clock::time_point deadline = system_clock::time_point::max())
@@ -149,6 +160,18 @@ struct OwnLink {
     context.set_wait_for_ready(true);
     context.set_deadline(deadline);
     stream = stub->Link(&context);
+  }
+  // In a packet of its own.
+  void Send(const v1::LinkMessage& message) {
+    const std::string bytes = message.SerializeAsString();
+    const link::Piece piece{++sent, bytes.size(), 0, bytes};
+    v1::LinkMessage packet = FirstPacket({piece});
+    if (sent > 1) {
+      packet.clear_packet();
+      link::AppendHead({.body = link::Body::kPieces}, packet.mutable_packet());
+      link::AppendPiece(piece, packet.mutable_packet());
+    }
+    stream->Write(packet);
   }
   // Reads until the node ends the link.
   grpc::Status End() {
@@ -163,6 +186,7 @@ struct OwnLink {
   }
 
   std::unique_ptr<v1::Replication::Stub> stub;
+  uint64_t sent = 0;
   grpc::ClientContext context;
   std::unique_ptr<grpc::ClientReaderWriter<v1::LinkMessage, v1::LinkMessage>> stream;
 };
@@ -176,7 +200,8 @@ grpc::Status Greet(int port, const v1::LinkMessage& first) {
   return link.End();
 }
 
-v1::LinkMessage Hello(const std::string& node, const std::string& uuid, uint32_t protocol = 1) {
+v1::LinkMessage Hello(const std::string& node, const std::string& uuid,
+                      uint32_t protocol = kOldestProtocol) {
   v1::LinkMessage message;
   message.mutable_hello()->set_node(node);
   message.mutable_hello()->set_node_uuid(uuid);
@@ -304,56 +329,40 @@ TEST(Link, BothNodesKnowThatTheirClocksDiffer) {
   const auto differ_by = [&](int64_t ms) {
     return WaitUntil([&] { return std::abs(tebo.ClocksApartMs("jambi") - ms) < 5'000; });
   };
-  v1::LinkMessage ping;
+  link::Endpoint endpoint(std::make_unique<LinkCodec>(), MonoUs());
+  v1::LinkMessage ping, heard;
+  const auto send_ping = [&] {
+    endpoint.Add({.what = [&ping] { return ping.SerializeAsString(); }});
+  };
+  const auto exchange_packets = [&] {
+    v1::LinkMessage packet;
+    packet.set_packet(endpoint.NextPacket(MonoUs(), /*catch_up_may_go=*/true));
+    if (!packet.packet().empty()) link.stream->Write(packet);
+    ASSERT_TRUE(link.stream->Read(&packet));
+    if (packet.has_packet()) ASSERT_OK(endpoint.Receive(packet.packet(), MonoUs()));
+    while (endpoint.receiver().has_message())
+      ASSERT_TRUE(heard.ParseFromString(*endpoint.NextMessage()));
+  };
   ping.mutable_ping()->set_wall_us(WallUs() + 100'000'000);
-  link.stream->Write(ping);
+  send_ping();
+  while (heard.ping().ahead_us() == 0) ASSERT_NO_FATAL_FAILURE(exchange_packets());
   EXPECT_TRUE(differ_by(100'000));
-  v1::LinkMessage heard;
-  while (heard.ping().ahead_us() == 0 && link.stream->Read(&heard)) {
-  }
   EXPECT_GT(heard.ping().ahead_us(), 90'000'000);
   ping.mutable_ping()->set_wall_us(WallUs() - 70'000'000);
   ping.mutable_ping()->set_ahead_us(70'000'000);
-  link.stream->Write(ping);
+  send_ping();
+  exchange_packets();
   EXPECT_TRUE(differ_by(70'000));
   link.Cancel();
 }
 
-TEST(Link, MessagesThatComeTogetherAreEachHeard) {
+TEST(Link, AnOlderReleaseIsRefusedByName) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
-  OwnLink link(port);
-  v1::LinkMessage together = Hello("jambi", "u");
-  for (const std::string log : {"a", "b", "c"}) {
-    v1::LinkMessage* heartbeat = together.add_more();
-    heartbeat->set_log(log);
-    heartbeat->mutable_heartbeat()->set_epoch(MakeEpoch(1, 1));
-    heartbeat->mutable_heartbeat()->set_primary("jambi");
-    heartbeat->mutable_heartbeat()->set_probe_root(std::string(32, 'r'));
-  }
-  link.stream->Write(together);
-  EXPECT_TRUE(WaitUntil([&] { return tebo.engine().Logs().size() == 3; }));
-  link.Cancel();
-}
-
-TEST(Link, NothingIsHeardThatCameWithARefusedHello) {
-  const int port = FreePort();
-  LinkedNode tebo("tebo", port, {{"jambi", ""}});
-  v1::LinkMessage together = Hello("stranger", "u");
-  together.add_more()->set_log("a");
-  together.mutable_more(0)->mutable_heartbeat()->set_probe_root(std::string(32, 'r'));
-  EXPECT_EQ(Greet(port, together).error_code(), grpc::StatusCode::PERMISSION_DENIED);
-  EXPECT_THAT(*tebo.engine().ReadStatus(""), IsEmpty());
-}
-
-// Each of them could become 48 MiB.
-TEST(Link, CompressedMessagesMayNotComeTogether) {
-  const int port = FreePort();
-  LinkedNode tebo("tebo", port, {{"jambi", ""}});
-  const auto batch = std::make_shared<FrameBatch>(FrameBatch{1, {std::string(1'000, 'x')}, 1'000});
-  v1::LinkMessage together = Hello("jambi", "u");
-  ToProto("a", Message(Entries{.batch = batch}), /*compress_from=*/1, together.add_more());
-  EXPECT_THAT(Greet(port, together).error_message(), HasSubstr("a compressed one"));
+  v1::LinkMessage hello = Hello("jambi", "u", 1);
+  hello.mutable_hello()->set_newest_protocol(5);
+  hello.mutable_hello()->set_program_version("0.8.0");
+  EXPECT_THAT(Greet(port, hello).error_message(), HasSubstr("0.8.0 (protocols 1 to 5)"));
 }
 
 TEST(Link, AMalformedMessageEndsTheLink) {
@@ -366,46 +375,25 @@ TEST(Link, AMalformedMessageEndsTheLink) {
   EXPECT_EQ(message.hello().node(), "tebo");
   v1::LinkMessage bad;
   bad.set_log("log");
-  bad.mutable_entries()->set_frames_zstd("rubbish");
-  bad.mutable_entries()->set_frames_bytes(uint64_t{1} << 40);
   bad.mutable_entries()->set_first_index(1);
   bad.mutable_entries()->set_root(std::string(32, 'r'));
   bad.mutable_entries()->set_prev_root(std::string(32, 'p'));
-  link.stream->Write(bad);
+  link.Send(bad);
   const grpc::Status status = link.End();
-  EXPECT_THAT(status.error_message(), HasSubstr("frames_bytes"));
+  EXPECT_THAT(status.error_message(), HasSubstr("frames: none"));
   EXPECT_TRUE(WaitUntil([&] { return tebo.Linked().empty(); }));
-}
-
-// The first packet of a link, with these pieces.
-v1::LinkMessage FirstPacket(const std::vector<link::Piece>& pieces) {
-  v1::LinkMessage message;
-  link::AppendHead({.kept = link::Parts(), .resumed = link::Parts(), .body = link::Body::kPieces},
-                   message.mutable_packet());
-  for (const link::Piece& piece : pieces) link::AppendPiece(piece, message.mutable_packet());
-  return message;
-}
-
-v1::LinkMessage HelloWithPackets(const std::string& node) {
-  v1::LinkMessage message = Hello(node, "uuid-of-" + node);
-  message.mutable_hello()->set_newest_protocol(kPacketsProtocol);
-  return message;
 }
 
 TEST(Link, AMalformedPacketEndsTheLink) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
-  v1::LinkMessage nested;
-  nested.add_more()->mutable_ping();
-  const std::string carrier = nested.SerializeAsString();
   const std::pair<link::Piece, const char*> cases[] = {
       {{1, 0, 0, "x"}, "has no beginning"},
       {{1, 7, 1'000, "rubbish"}, "not zstd"},
-      {{1, 1, 0, "\xff"}, "a message is malformed"},
-      {{1, carrier.size(), 0, carrier}, "carries others"}};
+      {{1, 1, 0, "\xff"}, "a message is malformed"}};
   for (const auto& [piece, why] : cases) {
     OwnLink own(port);
-    own.stream->Write(HelloWithPackets("jambi"));
+    own.stream->Write(Hello("jambi", std::string("uuid-of-") + "jambi"));
     own.stream->Write(FirstPacket({piece}));
     EXPECT_THAT(own.End().error_message(), HasSubstr(why));
   }
@@ -416,8 +404,8 @@ TEST(Link, AllPeersTogetherCannotFillTheMemoryWithPartsOfMessages) {
   LinkedNode hub("hub", port, {{"a", ""}, {"b", ""}}, "", {.silence_ms = 600'000});
   const std::string part(size_t{45} << 20, 'x');
   OwnLink modest(port), greedy(port);
-  modest.stream->Write(HelloWithPackets("a"));
-  greedy.stream->Write(HelloWithPackets("b"));
+  modest.stream->Write(Hello("a", std::string("uuid-of-") + "a"));
+  greedy.stream->Write(Hello("b", std::string("uuid-of-") + "b"));
   v1::LinkMessage packet = FirstPacket({{1, link::kParcelBytesMax, 0, part}});
   modest.stream->Write(packet);
   // It has arrived when the hub acknowledges it.
@@ -491,11 +479,11 @@ TEST(Link, OnlyNodesOfALogAreHeardAboutItsDocuments) {
   v1::LinkMessage message;
   message.set_log("tebo");
   message.mutable_blob_offer()->set_digests(std::string(32, 'x'));
-  bungo.stream->Write(message);
+  bungo.Send(message);
   message.mutable_blob_request()->set_digests(std::string(32, 'x'));
-  bungo.stream->Write(message);
+  bungo.Send(message);
   message.set_log("bungo");
-  bungo.stream->Write(message);
+  bungo.Send(message);
   EXPECT_EQ(first_heard.get_future().get(), "bungo");
   EXPECT_EQ(CountRefusals()["message"], refused + 2);
   bungo.Cancel();
@@ -534,7 +522,7 @@ TEST(Link, WhatAReplacedStreamStillSaysOfDocumentsDoesNotCount) {
   {
     std::lock_guard lock(mutex);
     when_replaced = [&] {
-      first.stream->Write(Holds(1));
+      first.Send(Holds(1));
       int rounds = 0;
       WaitUntil([&] { return heard() > 0 || ++rounds > 100; });
     };
@@ -543,7 +531,7 @@ TEST(Link, WhatAReplacedStreamStillSaysOfDocumentsDoesNotCount) {
   second.stream->Write(Hello("jambi", "u"));
   ASSERT_TRUE(second.stream->Read(&message));
   (void)first.End();
-  second.stream->Write(Holds(2));
+  second.Send(Holds(2));
   ASSERT_TRUE(WaitUntil([&] { return heard() > 0; }));
   {
     std::lock_guard lock(mutex);

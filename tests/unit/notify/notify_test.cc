@@ -77,7 +77,7 @@ TEST(NotifyConfigTest, ReadsWhatPeopleWrite) {
   EXPECT_EQ(config->mails.at(0).language, Language::kIndonesian);
   EXPECT_EQ(config->webhooks.at(0).language, Language::kEnglish);
   EXPECT_THAT(config->webhooks.at(0).fields, HasSubstr("-100"));
-  EXPECT_THAT(config->warnings.at(0).ToString(), HasSubstr("verify = true"));
+  EXPECT_THAT(config->warnings, IsEmpty());
 }
 
 TEST(NotifyConfigTest, WhatCannotMeanWhatItSaysIsAFault) {
@@ -307,29 +307,12 @@ TEST(NotifyMemoryTest, WhatAsksForTheSameActSendsNoSecondMessage) {
   EXPECT_EQ(LetterAt(20, loss, &state), "");
 }
 
-TEST(NotifyMemoryTest, AnAlarmOfAnOlderStateFileKeepsItsPlace) {
-  std::string state = QuietState();
-  const Observation before = SeenAlarm("critical", "files-lost", "incident 7");
-  ASSERT_NE(LetterAt(1, before, &state), "");
-  Observation now;
-  now.alarms["new key"] = before.alarms.begin()->second;
-  now.alarms["new key"].former_key = before.alarms.begin()->first;
-  now.alarms["new key"].former_text = before.alarms.begin()->second.text.english;
-  now.alarms["new key"].text.english = "the same in other words";
-  now.alarms["new key"].subjects["paket/1"] = {};
-  EXPECT_EQ(LetterAt(2, now, &state), "");
-  EXPECT_EQ(LetterAt(20, now, &state), "");
-}
-
-TEST(NotifyMemoryTest, AnUpgradedAgentsCauseIsNoNewsButAnotherCauseIs) {
+TEST(NotifyMemoryTest, AnotherCauseIsNews) {
   std::string state = QuietState();
   Observation seen = SeenAlarm("critical", "capture-blocked", "old words");
   AlarmNotice notice = seen.alarms.begin()->second;
   notice.source = seen.alarms.begin()->second.source = "postgres/epns";
   ASSERT_NE(LetterAt(1, seen, &state), "");
-  notice.cause = "login-refused";
-  seen.alarms = {{"refused", notice}};
-  EXPECT_EQ(LetterAt(2, seen, &state), "");
   notice.cause = "no-database";
   seen.alarms = {{"empty", notice}};
   EXPECT_NE(LetterAt(3, seen, &state), "");

@@ -55,15 +55,6 @@ Condition MildFormOf(Condition condition) {
   }
 }
 
-bool AllNodesRead(const Feature& feature, const v1::StatusResponse& primary) {
-  Releases nodes = {{primary.node(), ReleaseOf(primary)}};
-  for (const v1::PeerStatus& peer : primary.logs(0).peers()) {
-    nodes[peer.name()] =
-        peer.has_release() ? std::optional(FromProto(peer.release())) : std::nullopt;
-  }
-  return MembersWithout(feature, nodes).empty();
-}
-
 class LogReporter {
  public:
   explicit LogReporter(const common::AgentConfig& config) : config_(config), checker_(config) {}
@@ -161,13 +152,11 @@ class LogReporter {
     return {};
   }
 
-  // Learns its rate limit, and whether the reports may share a record. If the primary does not say
-  // it, they do not.
+  // Learns its rate limit, and its epoch.
   void AskPrimary(PollTime now) {
     if (now.mono_ms < ask_primary_ms_) return;
     ask_primary_ms_ = now.mono_ms + kRecoveryPointEveryMs;
     const Result<v1::StatusResponse> primary = log_->PrimaryStatus();
-    joint_ = primary.ok() && AllNodesRead(kJointReportsFeature, *primary);
     if (!primary.ok()) return LogDebug("cannot ask the primary: {}", primary.status().ToString());
     const uint64_t epoch = primary->logs(0).epoch();
     const auto mirrors =
@@ -191,7 +180,7 @@ class LogReporter {
     }
     AskPrimary(now);
     return ReportScheduler::PollBoth({&schedulers_[files->source], files},
-                                     {&schedulers_[rows->source], rows}, joint_, now);
+                                     {&schedulers_[rows->source], rows}, now);
   }
 
   // An initial sync has no recovery point, and its records need not be read again.
@@ -305,8 +294,7 @@ class LogReporter {
   int64_t denied_until_ms_ = 0;
   int64_t ask_accepted_ms_ = 0;
   int64_t ask_primary_ms_ = 0;
-  bool joint_ = false;  // these three are what the primary has said last
-  uint64_t epoch_ = 0;
+  uint64_t epoch_ = 0;       // these two are what the primary has said last
   uint64_t link_limit_ = 0;  // bytes a second for each mirror; 0: none
 };
 
@@ -480,9 +468,8 @@ std::vector<v1::Draft> ReportScheduler::Poll(const ComponentReport& report, Poll
   return drafts;
 }
 
-std::vector<v1::Draft> ReportScheduler::PollBoth(Capture files, Capture rows, bool joint,
-                                                 PollTime now) {
-  joint = joint && !ReportsBriskly(*files.report) && !ReportsBriskly(*rows.report);
+std::vector<v1::Draft> ReportScheduler::PollBoth(Capture files, Capture rows, PollTime now) {
+  bool joint = !ReportsBriskly(*files.report) && !ReportsBriskly(*rows.report);
   files.scheduler->NoteRecoveryPoint(*files.report, now);
   rows.scheduler->NoteRecoveryPoint(*rows.report, now);
   joint = joint && files.scheduler->checked_.doubt.packages.empty();  // a carrier must be small

@@ -64,9 +64,8 @@ class ReportScheduler {
     ReportScheduler* scheduler;
     const ComponentReport* report;
   };
-  // Poll, for the two captures of one agent. `joint`: all nodes can read a report that another one
-  // carries.
-  static std::vector<v1::Draft> PollBoth(Capture files, Capture rows, bool joint, PollTime now);
+  // Poll, for the two captures of one agent. One record may carry both reports.
+  static std::vector<v1::Draft> PollBoth(Capture files, Capture rows, PollTime now);
   // The next report is a record of its own. It marks the end of an outage.
   void ForgetOwnReport() { own_us_ = 0; }
 

@@ -6,11 +6,9 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <thread>
 #include <utility>
 
 #include "node/service/clock.h"
-#include "node/service/data_mount.h"
 #include "replicator/base/cause.h"
 #include "replicator/schema/percent.h"
 #include "tools/agent/documents/audit.h"
@@ -21,6 +19,7 @@
 #include "tools/agent/documents/deletion_gate.h"
 #include "tools/agent/documents/directory_writer.h"
 #include "tools/agent/documents/lineage.h"
+#include "tools/agent/documents/node_folders.h"
 #include "tools/agent/documents/place_recorder.h"
 #include "tools/agent/documents/recorder.h"
 #include "tools/agent/documents/rereader.h"
@@ -228,16 +227,8 @@ class DocumentsSource::Capture {
   // ---- Finding changes --------------------------------------------------------------------------
 
   bool Skips(const std::string& path) const {
-    const auto is_above = [&path](const std::string& dir) { return files::IsBelow(path, dir); };
     return (files::IsOwnFile(path) && path != kCanaryFile) || exclude_.Covers(path) ||
-           std::ranges::any_of(of_nodes_, is_above);
-  }
-
-  // A node may make its data directory in a folder that is watched already.
-  void LookForNodeAbove(const Tree& tree, const std::string& path) {
-    for (size_t end = path.find('/'); end != path.npos; end = path.find('/', end + 1)) {
-      if (IsDataDirectory(tree.root(), path.substr(0, end))) of_nodes_.insert(path.substr(0, end));
-    }
+           of_nodes_.Covers(path);
   }
 
   bool Differs(const std::string& path, const files::FileFacts& facts) const {
@@ -308,9 +299,9 @@ class DocumentsSource::Capture {
     const Tree::Visitor visitor{
         .skip = [this](const std::string& path) { return Skips(path); },
         .entered = [this](const std::string& path, int fd) { watcher_.Watch(path, fd); }};
-    if (directory.empty()) of_nodes_.clear();
+    if (directory.empty()) of_nodes_.Forget();
     files::TreeScan scan = tree.Scan(directory, visitor);
-    of_nodes_.insert_range(scan.of_nodes);
+    of_nodes_.Take(scan);
     // A file that is moved during a scan may be missed under both names.
     const bool deaf = scan.remote || watcher_.unwatched() > 0;
     if (deaf) tree.ScanChanged(visitor, &scan);
@@ -390,7 +381,7 @@ class DocumentsSource::Capture {
   // Decides whether a file that may have changed is ready to be recorded.
   Candidates::Verdict Judge(const Tree& tree, const std::string& path, SettleTimer* settling) {
     using Verdict = Candidates::Verdict;
-    LookForNodeAbove(tree, path);
+    of_nodes_.LookAbove(tree, path);
     if (Skips(path) || !IsPlainPath(path)) return Verdict::kGone;  // it was moved there
     const int64_t now = MonoNs();
     const Result<files::FileFacts> facts = tree.Stat(path);
@@ -551,7 +542,7 @@ class DocumentsSource::Capture {
   const files::SourceOptions& options_ = source_->options_;
   InotifyWatcher& watcher_ = source_->watcher_;
   SourceStatus facts_ = source_->status();
-  std::set<std::string> of_nodes_;  // see TreeScan
+  NodeFolders of_nodes_;
   const mapping::Exclusion exclude_ = *mapping::Exclusion::Parse(options_.exclude);
   std::set<std::string> unreadable_;
   CaptureTroubles troubles_{&source_->on_note, &facts_, &unreadable_};

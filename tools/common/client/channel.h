@@ -26,7 +26,6 @@
 
 namespace kembar::client {
 
-class IgnoredRecords;
 class DamageLosses;
 
 // A node whose disk hangs still answers pings, so its connection stays. A stream therefore ends if
@@ -43,8 +42,6 @@ struct NodeStubs {
   std::shared_ptr<DamageLosses> losses = nullptr;
   std::unique_ptr<v1::Checkpoints::Stub> checkpoints = nullptr;
   std::shared_ptr<grpc::Channel> channel = nullptr;
-  // If this is set, records that an older node has listed, but that do not count, are noted here.
-  std::shared_ptr<IgnoredRecords> ignored = nullptr;
   std::unique_ptr<v1::ContentRelease::Stub> erasure = nullptr;
   Millis silence = kSilenceMax;  // a longer --timeout extends it
 };

@@ -45,9 +45,7 @@ Status ChunkClaims::Send(PrimaryFollower* follower, const std::stop_token& stop)
     v1::AbandonResponse response;
     return node.blob->Abandon(context, request_, &response);
   };
-  const Status sent =
-      follower->Call(abandon, Deadline::After(kAbandonTimeout), kAbandonTimeout, stop);
-  return sent.code() == Code::kUnimplemented ? Status() : sent;  // an older node lacks the call
+  return follower->Call(abandon, Deadline::After(kAbandonTimeout), kAbandonTimeout, stop);
 }
 
 std::optional<uint64_t> SpaceForContents(const Cluster& cluster, const std::string& log) {

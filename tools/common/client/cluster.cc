@@ -191,7 +191,7 @@ const v1::LogStatus* NodeView::Log(const std::string& log) const {
   return reachable && found != status.logs().end() ? &*found : nullptr;
 }
 
-// An older node does not say `only_hub`.
+// It may also be named as the hub of each of its logs.
 bool NodeView::IsHub() const {
   return status.hub().only_hub() ||
          (status.logs_size() > 0 && status.hub().logs_size() == status.logs_size());

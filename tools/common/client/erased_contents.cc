@@ -38,7 +38,6 @@ Result<ErasureOrders> ErasureOrdersOfNode(NodeStubs* node, const std::string& lo
   const auto answer =
       Call(node->checkpoints.get(), &v1::Checkpoints::Stub::Get,
            RequestFor<v1::CheckpointsRequest>(log), kErasuresAnsweredIn, Msg("list the releases"));
-  if (answer.status().code() == Code::kUnimplemented) return ErasureOrders(std::vector<NoteKey>());
   RETURN_IF_ERROR(answer.status());
   std::string lines;
   for (const std::string& key : answer->keys()) lines += key + "\n";

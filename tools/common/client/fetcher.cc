@@ -11,11 +11,9 @@ Status Fetcher::stopped() const {
   return stop_.stop_requested() ? Status(Code::kCancelled, Msg("stopping")) : Status();
 }
 
-// An old version has no documents.
 bool Fetcher::HasAnswered(const Status& ended) {
   const Code code = ended.code();
-  return ended.ok() || code == Code::kNotFound || code == Code::kCorrupt ||
-         code == Code::kUnimplemented;
+  return ended.ok() || code == Code::kNotFound || code == Code::kCorrupt;
 }
 
 Result<Fetcher::Asked> Fetcher::Ask(NodeStubs* node, std::span<const Digest> digests,

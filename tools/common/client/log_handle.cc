@@ -51,17 +51,8 @@ LogHandle LogHandle::PastDamage(std::shared_ptr<DamageLosses> losses) const {
   return copy;
 }
 
-LogHandle LogHandle::NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) const {
-  LogHandle copy = *this;
-  copy.ignored_ = std::move(ignored);
-  return copy;
-}
-
 LogHandle LogHandle::WithNewConnection(Options options) const {
-  return LogHandle(std::move(options), audience_)
-      .At(at_)
-      .PastDamage(losses_)
-      .NotingIgnored(ignored_);
+  return LogHandle(std::move(options), audience_).At(at_).PastDamage(losses_);
 }
 
 LogHandle LogHandle::NotAwaitingAbsentSites() const {
@@ -154,7 +145,6 @@ Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
   RETURN_IF_ERROR(AwaitIndex(*node));
   std::shared_ptr<NodeStubs> stubs = cluster()->Stubs(node->address);
   // The cluster keeps the stubs, so what is attached here also holds for the handle's other copies.
-  if (ignored_ && !stubs->ignored) stubs->ignored = ignored_;
   const v1::LogStatus* const status = node->Log(connection_->log);
   if (status == nullptr) return stubs;
   const auto holds = [this](const NodeView& view) { return view.Log(connection_->log) != nullptr; };

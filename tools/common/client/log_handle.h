@@ -46,8 +46,6 @@ class LogHandle {
   // A copy that gets all it can out of a damaged last copy, and notes there what is lost. Null:
   // damage is an error.
   LogHandle PastDamage(std::shared_ptr<DamageLosses> losses) const;
-  // A copy that notes there which records of an older node it has ignored.
-  LogHandle NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) const;
   // Copies with a connection of their own.
   LogHandle NotAwaitingAbsentSites() const;  // except for the site of at(); see cluster.h
   LogHandle AskingWholeHub() const;
@@ -104,7 +102,6 @@ class LogHandle {
   Audience* audience_ = nullptr;
   std::string at_;
   std::shared_ptr<DamageLosses> losses_;
-  std::shared_ptr<IgnoredRecords> ignored_;
   std::shared_ptr<Connection> connection_;
 };
 

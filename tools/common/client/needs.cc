@@ -315,10 +315,6 @@ PackageState StateOfPackage(const v1::Package& package) {
   const v1::PackageState state = package.state();
   if (state == v1::PACKAGE_STATE_UNSPECIFIED || !v1::PackageState_IsValid(state))
     return PackageState::kAtRisk;
-  // An older node calls a package complete of which nothing is left. A last index shows that it
-  // once had records.
-  const bool emptied = package.items() + package.documents() == 0 && package.last_index() != 0;
-  if (state == v1::PACKAGE_STATE_COMPLETE && emptied) return PackageState::kDeleted;
   return FromProtoEnum<PackageState>(state);
 }
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "replicator/text/texts.h"
-#include "tools/common/client/ignored.h"
 #include "tools/common/client/losses.h"
 
 namespace kembar::client {
@@ -47,15 +46,8 @@ v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
 
 Status ListCounted(NodeStubs* node, const v1::ListItemsRequest& request,
                    const Each<v1::ListItemsResponse>& each, const Deadline& deadline) {
-  OlderListing older(node, request, deadline);
-  Status corrected;
-  const auto take = [&](v1::ListItemsResponse& response) {
-    if (!response.judged()) corrected = older.Correct(&response);
-    return corrected.ok() && each(response);
-  };
-  RETURN_IF_ERROR(ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take, deadline,
-                             node->silence));
-  return corrected;
+  return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, each, deadline,
+                    node->silence);
 }
 
 Status ListAnswers(NodeStubs* node, v1::ListItemsRequest request,

@@ -102,7 +102,7 @@ Status WatchRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadl
 // Returns a request for the items of a package ("": of all) whose names begin with `item_prefix`.
 v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
                                   const std::string& package, std::string_view item_prefix = {});
-// Gives only versions that count, also from an older node (ignored.h).
+// Gives only versions that count (ignored.h).
 Status ListCounted(NodeStubs* node, const v1::ListItemsRequest& request,
                    const Each<v1::ListItemsResponse>& each, const Deadline& deadline);
 // The same, but NodeStubs::losses says what damage means.

@@ -107,7 +107,7 @@ Status LogReader::ListVersions(const ListQuery& query, v1::ListItemsRequest requ
     if (stop_.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     RETURN_IF_ERROR(rules_.CheckTime());
     RETURN_IF_ERROR(version.status());
-    // An older node, or a listing of records, gives these nevertheless.
+    // A listing of records gives these nevertheless.
     if (request.referring() && version->documents.empty()) return true;
     if (request.living() && version->deleted) return true;
     return take(*std::move(version));
@@ -202,9 +202,6 @@ Result<std::optional<Version>> LogReader::Get(const std::string& package, const 
   }
   if (read.ok() && !answer->has_item())
     read = {Code::kNotFound, Msg("{}: no version can be read", {what})};
-  // An older node does not check whether the record's author may write this item.
-  if (read.ok() && !answer->judged())
-    read = client::CorrectOlderItem(node(), log_, until, answer->mutable_item()).Prepend(what);
   if (read.code() == Code::kNotFound) return std::optional<Version>();
   RETURN_IF_ERROR(Explained(read));
   ASSIGN_OR_RETURN(Version version, FromProto(answer->item()));

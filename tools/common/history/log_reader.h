@@ -88,7 +88,7 @@ class LogReader : public LogHistory {
                                      const v1::AsOf& as_of);
   // Whether a reading so far has left this item out, or has taken an older version, for damage.
   bool IsLost(const std::string& package, const std::string& item) const;
-  // It may list more than `search` asks for, as an older node always does.
+  // It may list more than `search` asks for.
   Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of,
                                             const v1::ListPackagesRequest& search = {});
   // Asks client::FindNeeds.

@@ -18,12 +18,10 @@ namespace {
 
 constexpr size_t kPrefixBytesMax = 256;
 constexpr size_t kTextTomlBytesMax = size_t{1} << 20;
-// The kinds of rules. The first releases know only the first kFirstRuleKinds of them.
+// The kinds of rules. Those after the first kPlainRuleKinds name their columns in templates.
 constexpr const char* kRuleKinds[] = {"package",         "member", "unit",   "document",
                                       "document_column", "files",  "linked", "attachment"};
-constexpr size_t kFirstRuleKinds = 5;
-constexpr std::string_view kStoredHeading =
-    "# The lines that begin with #+ are rules, too. Kembar 0.1 does not know them.\n";
+constexpr size_t kPlainRuleKinds = 5;
 
 Status CheckNameText(const std::string& text) {
   if (IsUtf8(text) && !HasControlCharacter(text)) return {};
@@ -72,29 +70,6 @@ std::string OneLine(std::string_view text) {
   return out;
 }
 
-// Whether a rule about files has a format such as "{id:md5}", which earlier releases refuse.
-bool HashesAValue(const ConfigFile& file) {
-  for (size_t kind = kFirstRuleKinds; kind < std::size(kRuleKinds); ++kind) {
-    for (const ConfigSection& section : file.All(kRuleKinds[kind])) {
-      for (const auto& [key, text] : section.Texts()) {
-        if (text.find(":md5") != text.npos || text.find(":sha") != text.npos) return true;
-      }
-    }
-  }
-  return false;
-}
-
-// Whether a rule is one for folders, or cannot be read without such a rule.
-bool NeedsFolders(const Mapping& mapping, std::string_view kind, size_t nth) {
-  const AttachmentRules& rules = mapping.attachments();
-  if (kind == "files") return rules.tables()[nth].is_folder;
-  if (kind != "attachment") return false;
-  const AttachmentColumn& rule = rules.columns()[nth];
-  const bool in_package =
-      mapping.FindPackage(rule.table) != nullptr || mapping.FindMember(rule.table) != nullptr;
-  return rules.Find(rule.to)->is_folder || (!in_package && rules.Find(rule.table)->is_folder);
-}
-
 // A takeover makes its mapping from the stored one. So that keeps the doubts about files, and the
 // rules that a person can confirm to end them.
 std::string DoubtsToStore(const std::string& text) {
@@ -121,8 +96,8 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   }
   std::vector<std::string> sections;
   for (const char* kind : kRuleKinds) sections.push_back("[[" + std::string(kind) + "]]");
-  ASSIGN_OR_RETURN(const ConfigFile file,
-                   ConfigFile::Parse(FromStored(text), name, {sections.begin(), sections.end()}));
+  ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(TextOfMapping(text), name,
+                                                            {sections.begin(), sections.end()}));
   Mapping mapping;
   mapping.text_ = text;
   for (const ConfigSection& s : file.All("package")) RETURN_IF_ERROR(mapping.ReadPackage(s));
@@ -146,24 +121,6 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   return mapping;
 }
 
-std::string Mapping::FromStored(std::string_view stored) {
-  std::string text(stored);
-  if (text.ends_with(kNoRowLeadsToFiles)) text.resize(text.size() - kNoRowLeadsToFiles.size());
-  // A takeover by 0.3.0 writes these lines into a file as they are, without the heading.
-  const std::string newest = "\n" + std::string(kRuleOf04);
-  for (size_t at = text.find(newest); at != std::string::npos; at = text.find(newest, at + 1)) {
-    text.erase(at + 1, kRuleOf04.size());
-  }
-  if (!text.starts_with(kStoredHeading)) return text;
-  std::istringstream lines(text.substr(kStoredHeading.size()));
-  text = "\n";  // errors name the same lines as in `stored`
-  for (std::string line; std::getline(lines, line);) {
-    const bool hidden = line.starts_with(kHiddenRule) || line.starts_with(kLaterRule);
-    text += line.substr(hidden ? kHiddenRule.size() : 0) + "\n";
-  }
-  return text;
-}
-
 void Mapping::NameColumns(const ConfigFile& file) {
   for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
     for (const ConfigSection& section : file.All(kRuleKinds[kind])) {
@@ -175,7 +132,7 @@ void Mapping::NameColumns(const ConfigFile& file) {
         std::vector<std::string> columns = {texts.at(key)};
         const bool conditional = texts.contains("where") && !texts.at("where").empty() &&
                                  key != std::string_view("unit");
-        if (kind >= kFirstRuleKinds || conditional)
+        if (kind >= kPlainRuleKinds || conditional)
           columns = RowTemplate::Parse(texts.at(key))->Columns();
         for (std::string& column : columns) {
           named_.push_back({*ParseTableName(texts.at("table")), std::move(column),
@@ -187,49 +144,16 @@ void Mapping::NameColumns(const ConfigFile& file) {
   for (const CodeColumn& one : CodeColumnsOf(text_)) named_.push_back({one.table, one.column, ""});
 }
 
-// Earlier releases must be able to read stored(), so a line that they would refuse gets a prefix
-// that makes it a comment to them. The first releases skip kHiddenRule, those before 0.3.0 skip
-// kLaterRule, and 0.3.0 skips only kRuleOf04. FromStored removes the prefixes. The rules are
-// rewritten, because a line of the text alone does not show to which it belongs.
+// The rules are written in one form, so that a changed comment makes no new mapping.
 void Mapping::Store(const ConfigFile& file) {
-  stored_ = FromStored(text_);
-  // Earlier releases would misread a rule without its condition, and other rules may hang on it.
-  const auto has_key = [&file](const char* kind, const char* key) {
-    return std::ranges::any_of(file.All(kind),
-                               [key](const ConfigSection& one) { return !one.Json(key).empty(); });
-  };
-  // There are more rules than ranks if a table has several member rules.
-  const bool later_features = members_.size() > member_ranks_.size() ||
-                              has_key("member", "where") || has_key("attachment", "where");
-  const bool hashes = HashesAValue(file);
-  if (!attachments_.tables().empty() || later_features || has_key("member", "confirmed") ||
-      has_key("member", "watch") || has_key("package", "watch")) {
-    stored_ = kStoredHeading;
-    for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
-      const std::string_view name = kRuleKinds[kind];
-      const bool later = (later_features && (name == "member" || name == "attachment")) ||
-                         (hashes && kind >= kFirstRuleKinds);
-      const std::string_view usual = later ? kLaterRule : kind < kFirstRuleKinds ? "" : kHiddenRule;
-      size_t nth = 0;
-      for (const ConfigSection& section : file.All(name)) {
-        const bool folders = NeedsFolders(*this, name, nth++);
-        const std::string prefix(folders ? kRuleOf04 : usual);
-        stored_ += "\n" + prefix + "[[" + kRuleKinds[kind] + "]]\n";
-        for (const auto& [key, text] : section.Texts()) {
-          const bool later_key = key == "confirmed" || (key == "name" && name == "files");
-          stored_
-              .append(folders || key == "watch" ? kRuleOf04
-                      : later_key               ? kLaterRule
-                                                : std::string_view(prefix))
-              .append(key)
-              .append(" = ")
-              .append(section.Json(key))
-              .append("\n");
-        }
-      }
+  for (const char* kind : kRuleKinds) {
+    for (const ConfigSection& section : file.All(kind)) {
+      stored_ += Fill("\n[[{}]]\n", {kind});
+      for (const auto& [key, text] : section.Texts())
+        stored_ += key + " = " + section.Json(key) + "\n";
     }
-    stored_ += CodeColumnLines(CodeColumnsOf(text_)) + DoubtsToStore(text_);
   }
+  stored_ += CodeColumnLines(CodeColumnsOf(text_)) + DoubtsToStore(text_);
   const auto in_package = [this](const DocumentColumn& column) {
     return FindPackage(column.table) != nullptr || FindMember(column.table) != nullptr;
   };

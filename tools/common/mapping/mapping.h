@@ -87,8 +87,6 @@ class Mapping {
   // or parents form a cycle. The error has `name`, the line and the key. It reads stored(),
   // too.
   static Result<Mapping> Parse(std::string_view toml, const std::string& name);
-  // Turns stored() into the text of a mapping file.
-  static std::string FromStored(std::string_view stored);
 
   const PackageTable* FindPackage(const TableName& table) const;
   // A table may have several rules. This returns its first one.
@@ -143,7 +141,7 @@ class Mapping {
   const Mapping* trusting() const { return trusting_.get(); }
   // The text that was parsed.
   const std::string& text() const { return text_; }
-  // The payload of the item `mapping/SOURCE`: text(), if the first releases can read that.
+  // The payload of the item `mapping/SOURCE`. TextOfMapping makes a file of it.
   const std::string& stored() const { return stored_; }
   bool operator==(const Mapping& other) const { return text_ == other.text_; }
 

@@ -164,8 +164,6 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
        "how often the whole directory tree is scanned"},
       {"canary_every_s", &o->canary_every_s, kPeriod,
        "how often the file `.kembar-canary` is written; 0: never"},
-      {"references_every_s", &c->references_every_s, Between(1, kYearS),
-       "has no effect, because each row is recorded together with the names of its documents"},
       {"exclude", &o->exclude, kPaths, "files not to capture; patterns as in a mapping"},
       {"upload_limit", &o->upload_limit, kBytesPerSecond,
        "most bytes to send in a second; 0: no limit"},

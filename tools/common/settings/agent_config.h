@@ -65,7 +65,6 @@ struct DocumentsConfig {
   files::SourceOptions options;
   std::string mapping_file;         // empty: the mapping of [postgres], if there is one
   mapping::Mapping mapping;         // the contents of mapping_file
-  int64_t references_every_s = 60;  // has no effect, but older files may set it
   bool operator==(const DocumentsConfig&) const = default;
 };
 

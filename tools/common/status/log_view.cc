@@ -15,9 +15,8 @@
 #include "replicator/base/json.h"
 #include "replicator/health/alarms/alarms.h"
 #include "replicator/health/alarms/site_contacts.h"
-#include "replicator/health/space/full_site.h"
 #include "replicator/log/epoch_history.h"
-#include "replicator/schema/released_phrases.h"
+#include "replicator/schema/protocols.h"
 #include "tools/common/status/verdict_facts.h"
 
 namespace kembar::common {
@@ -195,8 +194,7 @@ void AddReported(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* v
     list = &view->notes;
   }
   const std::optional<Alarm> known = FromProto(alarm);
-  // An older node raises as an alarm what is a note today.
-  std::vector<AlarmRow>& rows = known && IsNote(*known) ? view->notes : *list;
+  std::vector<AlarmRow>& rows = *list;
   // Compare the values too: the texts differ if two nodes noticed the alarm at different times.
   auto row = std::ranges::find_if(rows, [&](const AlarmRow& r) {
     const bool same =
@@ -207,10 +205,6 @@ void AddReported(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* v
   if (row == rows.end()) {
     row = rows.insert(row, {alarm.id(), FromProto(alarm.severity()), alarm.text(), {}, known});
   } else if (known && row->alarm) {
-    if (row->alarm->cause == Cause::kNone && IsBacklog(known->cause)) {  // an older node knows none
-      row->alarm->cause = known->cause;
-      row->text = alarm.text();
-    }
     std::vector<std::string>& subjects = row->alarm->subjects;
     std::set<std::string> have(subjects.begin(), subjects.end());
     for (const std::string& subject : known->subjects) {
@@ -235,13 +229,11 @@ void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
     if (view->nodes[i].role == NodeRole::kRemoved) continue;
     const bool current = EpochNumberAtNode(nodes[i], view->log) == newest;
     const auto holds = [current](const v1::Alarm& one) { return current || one.source().empty(); };
-    std::vector<Alarm> before;  // a node names the cause first
     for (const v1::Alarm& alarm : nodes[i].status.alarms()) {
-      if (!holds(alarm)) continue;
-      std::optional<Alarm> known = alarm.log() == view->log ? FromProto(alarm) : std::nullopt;
-      const bool only_for_programs = known && IsOnlyForPrograms(*known, before);
-      AddReported(alarm, only_for_programs ? &view->for_programs : &view->alarms, view);
-      if (known) before.push_back(*std::move(known));
+      // 0.9.0 repeats a full disk as log-stopped.
+      const bool repeats = alarm.id() == InfoOf(Condition::kLogStopped).id &&
+                           CauseNamed(alarm.cause()) == Cause::kNoSpace;
+      if (holds(alarm) && !repeats) AddReported(alarm, &view->alarms, view);
     }
     for (const v1::Alarm& note : nodes[i].status.notes()) {
       if (holds(note)) AddReported(note, &view->notes, view);
@@ -415,12 +407,7 @@ void SetCaptures(const std::vector<NodeReport>& reports, LogView* view) {
   });
   if (best == reports.end()) return;
   view->captures = FromProto(best->log->proof()).captures;
-  // A node up to 0.7.0 passes a backlog on as it was reported.
-  const bool flows = TakesRecords(FromProtoEnum<LogState>(view->state));
-  for (PartProof& capture : view->captures) {
-    const auto source = std::ranges::find(view->sources, capture.name, &v1::SourceStatus::source);
-    const int64_t age_ms = source == view->sources.end() ? INT64_MAX : source->silent_ms();
-    capture.backlog = capture.backlog.Aged(age_ms, flows);
+  for (const PartProof& capture : view->captures) {
     if (capture.time_us == 0 && capture.backlog.bytes != 0) view->initial_syncs.push_back(capture);
   }
 }
@@ -511,17 +498,6 @@ std::string RecoveryPointSummary(const LogView& view, int64_t now_us, Language l
   if (view.verdict.safe_until_us == 0 && unheard != nullptr && unheard->name != view.primary)
     return TextIn(language, UnknownRecoveryPointMsg(unheard->name));
   return SafeUntilSentence(view.verdict, now_us, language);
-}
-
-Releases ReleasesOf(const LogView& view) {
-  Releases releases;
-  for (const auto* group : {&view.config.members(), &view.config.left_out()}) {
-    for (const v1::Member& member : *group) releases[member.name()];
-  }
-  for (const NodeRow& row : view.nodes) {
-    if (releases.contains(row.name)) releases[row.name] = row.release;
-  }
-  return releases;
 }
 
 Severity WorstOf(const LogView& view) { return view.verdict.severity; }

@@ -150,8 +150,6 @@ const NodeRow* BestMirror(const LogView& view);
 const NodeRow* UnheardSite(const LogView& view);
 // SafeUntilSentence, or else which mirror must respond before the recovery point is known.
 std::string RecoveryPointSummary(const LogView& view, int64_t now_us, Language language);
-// The releases of all nodes that count or will count again. They decide which features are on.
-Releases ReleasesOf(const LogView& view);
 // kOk: the log is safe.
 Severity WorstOf(const LogView& view);
 Json StatusJson(const LogView& view);

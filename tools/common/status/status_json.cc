@@ -101,11 +101,6 @@ Json StatusJson(const LogView& view) {
             {"version", row.version},
             {"protocols", ProtocolsJson(row.release)}};
   });
-  const Releases releases = ReleasesOf(view);
-  const Json features = ListOf(Features(), [&releases](const Feature& feature) -> Json {
-    const std::vector<std::string> without = MembersWithout(feature, releases);
-    return {{"name", feature.name}, {"on", without.empty()}, {"waits_for", without}};
-  });
   Json json = {{"log", view.log},
                {"epoch", EpochNumber(view.epoch)},
                {"restarts", EpochCount(view.epoch)},
@@ -122,7 +117,7 @@ Json StatusJson(const LogView& view) {
                {"first_copies", ListOf(view.initial_syncs, InitialSyncLeftJson)},
                {"backlog", BacklogJson(BacklogOf(view.captures))},
                {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
-               {"features", features},
+               {"features", Json::array()},
                {"nodes", std::move(nodes)}};
   json.update(VerdictJson(view.verdict));
   return json;

@@ -28,66 +28,21 @@ std::vector<Alarm> KnownAlarmsAt(const client::NodeView& node, const std::string
   return alarms;
 }
 
-// A node of version 0.1.0 says only when each capture last made progress. A capture raises an alarm
-// when it has been behind for five minutes, so the recovery point is that much earlier.
-LogProof ProofOfOldNode(const client::NodeView& node, const v1::LogStatus& log) {
-  constexpr int64_t kBehindUs = 310'000'000;
-  const std::vector<Alarm> alarms = KnownAlarmsAt(node, log.log());
-  const int64_t now_us = node.status.wall_us();
-  LogProof proof;
-  int64_t until_us = now_us;
-  for (const v1::SourceStatus& source : log.sources()) {
-    if (source.retired()) continue;
-    int64_t time_us = std::min(source.last_time_us(), now_us - source.silent_ms() * 1'000);
-    for (const Alarm& alarm : alarms) {
-      if (alarm.source != source.source() || !MeansDataIsLacking(alarm.condition)) continue;
-      const bool fails = alarm.condition == Condition::kCaptureFails;
-      time_us = fails ? std::min(time_us, alarm.since_us) : 0;
-    }
-    time_us = std::max<int64_t>(time_us - kBehindUs, 0);
-    proof.captures.push_back({.name = source.source(), .time_us = time_us, .fresh = time_us != 0});
-    until_us = std::min(until_us, time_us);
-  }
-  const v1::PackageTotals& count = log.packages();
-  const bool has_data =
-      log.commit_index() > log.control_index() ||
-      count.complete() + count.incomplete() + count.at_risk() + count.unproven() > 0;
-  if (has_data) proof.last_record_us = now_us;
-  if (!has_data && proof.captures.empty()) until_us = 0;
-  const auto add = [&](const std::string& name, int64_t ms_ago, uint64_t missing) {
-    const int64_t held_us = ms_ago < 0 || missing > 0 ? 0 : until_us - ms_ago * 1'000;
-    proof.sites.push_back({name, std::max<int64_t>(held_us, 0), missing, held_us > 0});
-  };
-  const bool primary = log.role() == v1::ROLE_PRIMARY;
-  add(node.name, primary ? 0 : log.in_sync_ms_ago(), log.documents().missing());
-  // Only in this mode has an agent waited until the mirrors held its documents.
-  if (log.control().config().mode() == v1::MODE_MAX_PROTECTION) {
-    for (const v1::PeerStatus& peer : log.peers()) add(peer.name(), peer.in_sync_ms_ago(), 0);
-  }
-  return proof;
-}
-
-LogProof ProofAtNode(const client::NodeView& node, const v1::LogStatus& log) {
-  return log.has_proof() ? FromProto(log.proof()) : ProofOfOldNode(node, log);
-}
-
 // A site knows best what it holds, and its clock may be the right one. But it learns of a new
 // record or capture slightly later than the primary does.
-void TakeOwnReport(const client::NodeView& node, const v1::LogStatus& log, bool best_is_exact,
-                   LogProof* proof) {
-  const LogProof own = ProofAtNode(node, log);
+void TakeOwnReport(const client::NodeView& node, const v1::LogStatus& log, LogProof* proof) {
+  const LogProof own = FromProto(log.proof());
   const auto reported = std::ranges::find(own.sites, node.name, &SiteProof::name);
   auto site = std::ranges::find(proof->sites, node.name, &SiteProof::name);
   if (reported == own.sites.end()) {  // it cannot read the log
     if (site != proof->sites.end()) *site = {.name = node.name};
     return;
   }
-  // The site's own report replaces the entry in `proof` only if it covers the same captures, and is
-  // no old node's estimate (ProofOfOldNode) beside an exact proof. Otherwise it can only worsen it.
+  // The site's own report replaces the entry in `proof` only if it covers the same captures.
+  // Otherwise it can only worsen it.
   const bool knows_all =
       std::ranges::equal(own.captures, proof->captures, {}, &PartProof::name, &PartProof::name);
-  const bool exact = log.has_proof() || !best_is_exact;
-  const bool usable = knows_all && exact && reported->until_us != 0;
+  const bool usable = knows_all && reported->until_us != 0;
   if (site == proof->sites.end()) {
     proof->sites.push_back(knows_all ? *reported : SiteProof{.name = node.name});
   } else if (usable) {
@@ -117,7 +72,7 @@ VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
   const bool primary = status.role() == v1::ROLE_PRIMARY;
   const v1::Config& config = status.control().config();
   const auto mirrors = static_cast<uint32_t>(std::max(config.members_size() - 1, 0));
-  facts.proof = ProofAtNode(*best, status);
+  facts.proof = FromProto(status.proof());
   facts.primary = primary ? best->name : status.primary();
   facts.mirrors_needed = primary ? std::min(config.sync_mirrors(), mirrors) : 1;
   facts.drills = DrillsOf(status);
@@ -130,7 +85,7 @@ VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
   for (const client::NodeView* node : holders) {
     const v1::LogStatus& own = *node->Log(log);
     if (node != best && SamePrimary(own.epoch(), status.epoch())) {
-      TakeOwnReport(*node, own, status.has_proof(), &facts.proof);
+      TakeOwnReport(*node, own, &facts.proof);
     }
     const PartProof notifier =
         NotifierProof(node->name, own.proof().notified_us(), KnownAlarmsAt(*node, log));

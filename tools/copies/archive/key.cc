@@ -12,6 +12,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/check.h"
+#include "replicator/base/utf8.h"
 
 namespace kembar::archive {
 namespace {
@@ -61,8 +62,6 @@ std::string PlainSigns(std::string_view typed) {
 
 // The lines with signs of the key. The whole key may also be typed on one line.
 std::vector<std::string> TypedLines(std::string_view text) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   const std::string heading = PlainSigns(kPaperHeading);
   std::vector<std::string> lines;
   std::string all;
@@ -112,6 +111,7 @@ ArchiveKey::ArchiveKey(std::string secret) : secret_(std::move(secret)) {
 }
 
 Result<ArchiveKey> ArchiveKey::FromPaper(std::string_view text) {
+  ASSIGN_OR_RETURN(text, TextOfFile(text));
   const std::vector<std::string> lines = TypedLines(text);
   if (lines.size() != kPaperLines) {
     return Status(Code::kInvalid, Msg("this is not the key of an archive"),

@@ -14,6 +14,7 @@
 #include "node/service/files.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/digest.h"
+#include "replicator/base/utf8.h"
 #include "tools/copies/import/bounds.h"
 #include "tools/copies/import/json_rows.h"
 #include "tools/copies/import/manual.h"
@@ -145,17 +146,19 @@ Status ReadAsTable(ImportFormat format, std::string_view bytes, ImportFile* file
 Status ReadAnyForm(ImportFormat format, std::string_view bytes, ImportFile* file) {
   if (bytes.size() > kImportBytesMax) return TooLarge(kImportBytesMax);
   RETURN_IF_ERROR(CheckIsText(bytes));
-  std::string converted;
   if (IsZipArchive(bytes)) return ReadAsTable(format, bytes, file);
-  ASSIGN_OR_RETURN(const std::string_view text, FromUnicode(bytes, &converted));
+  const Result<std::string_view> read = TextOfFile(bytes);
+  if (!read.ok())
+    return read.status().WithHint(
+        Msg("save the file as UTF-8, or a table as .xlsx or as \"CSV UTF-8\""));
+  const std::string_view text = *read;
   if (IsJson(text)) return ReadJson(format, text, file);
   if (Trim(text.substr(0, 100)).starts_with('<')) {
     return {Code::kInvalid,
             Msg("is a web page or XML; it begins with {}", {QuotedExcerpt(text, 24)}),
             Msg("if a spreadsheet opens it, save it as .xlsx; otherwise download it again")};
   }
-  if (text.starts_with('\0')) return {Code::kInvalid, Msg("is not text")};
-  return ReadAsTable(format, bytes, file);
+  return ReadAsTable(format, text, file);
 }
 
 Status OutOfMemory(const std::string& name) {

@@ -12,12 +12,6 @@ namespace {
 
 constexpr size_t kLinesOfKeyMax = 4;
 
-Result<std::string> MailedText(std::string_view bytes) {
-  std::string converted;
-  ASSIGN_OR_RETURN(const std::string_view text, FromUnicode(bytes, &converted));
-  return IsWindowsText(text) ? FromWindows(text) : std::string(text);
-}
-
 // Takes the first line off the text, and trims it.
 std::string_view CutMailedLine(std::string_view* text) {
   const std::string_view line = text->substr(0, text->find_first_of("\r\n"));
@@ -55,7 +49,7 @@ Result<NoteKey> ParseTypedKey(std::string text) {
 }  // namespace
 
 Result<std::string> ProofAsWritten(std::string_view bytes) {
-  ASSIGN_OR_RETURN(const std::string text, MailedText(bytes));
+  ASSIGN_OR_RETURN(const std::string_view text, TextOfFile(bytes));
   std::string proof;
   std::string_view last;
   for (std::string_view rest = text; !rest.empty();) {
@@ -64,7 +58,7 @@ Result<std::string> ProofAsWritten(std::string_view bytes) {
     if (!last.empty()) proof.append(last).append("\n");
     last = line;
   }
-  // The signature begins with a long dash, the only character that a wrong encoding can change.
+  // The signature begins with a long dash, which a mail program may replace.
   const size_t mark_end = last.find(' ');
   if (mark_end == std::string_view::npos) return proof.append(last);
   return proof.append("\n\u2014").append(last.substr(mark_end)).append("\n");
@@ -74,7 +68,7 @@ Result<std::vector<NoteKey>> ReadTypedKeys(std::string_view bytes) {
   if (const Status other = CheckIsText(bytes); !other.ok()) {
     return other.WithHint(Msg("save the keys as plain text"));
   }
-  ASSIGN_OR_RETURN(const std::string text, MailedText(bytes));
+  ASSIGN_OR_RETURN(const std::string_view text, TextOfFile(bytes));
   std::vector<NoteKey> keys;
   std::string_view rest = text;
   for (size_t number = 1; !rest.empty(); ++number) {
@@ -99,7 +93,7 @@ Result<std::vector<NoteKey>> ReadTypedKeys(std::string_view bytes) {
 }
 
 Result<std::string> FirstTypedLine(std::string_view bytes) {
-  ASSIGN_OR_RETURN(const std::string text, MailedText(bytes));
+  ASSIGN_OR_RETURN(const std::string_view text, TextOfFile(bytes));
   std::string_view rest = text, line;
   while (line.empty() && !rest.empty()) line = CutMailedLine(&rest);
   return PlainSpaces(line);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // mailed_text.h — reads a proof, public keys and a password as mail programs, Notepad and people
-// leave them: in UTF-16 or with a byte order mark, with any line ends, and with blanks around the
+// leave them: with a byte order mark, with any line ends, and with blanks around the
 // lines.
 //
 // Pure.

@@ -74,11 +74,6 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
     return std::ranges::any_of(
         fields_, [part](const auto& field) { return field.first.find(part) != std::string::npos; });
   }
-  // The first of `paths` that the row has; empty: it has none.
-  std::string_view FirstOf(std::span<const std::string_view> paths) const {
-    const auto found = std::ranges::find_if(paths, [this](auto path) { return Has(path); });
-    return found == paths.end() ? "" : *found;
-  }
 
   bool null() override { return Keep(Type::kNull); }
   bool boolean(bool) override { return Keep(Type::kOther); }
@@ -210,12 +205,33 @@ Status ReadValue(const Row& row, std::string_view path, const RowSource& source,
 
 // ---- RUP and OCDS -------------------------------------------------------------------------------
 
-// The names of SiRUP's older exports come first, then those of today's, then those of its pages.
+struct RupColumns {
+  std::string_view code, title, value;
+};
+// SiRUP's older exports, and today's.
+constexpr RupColumns kRupLayouts[] = {{"/id", "/nama", "/total_pagu"},
+                                      {"/kd_rup", "/nama_paket", "/pagu"}};
+// The columns of these, of its pages, and of people's own tables.
 constexpr std::string_view kRupCodes[] = {"/kd_rup", "/kode_rup", "/id_rup"};
 constexpr std::string_view kRupTitles[] = {"/nama", "/nama_paket", "/paket"};
 constexpr std::string_view kRupValues[] = {"/total_pagu", "/pagu", "/jumlah_pagu", "/nilai_pagu"};
 constexpr std::string_view kRupUnits[] = {"/nama_satker", "/satuan_kerja", "/nama_satuan_kerja",
                                           "/satker"};
+
+// The one of `columns` that the row has; empty: none. Two may only repeat each other.
+Result<std::string_view> OnlyOf(const Row& row, std::span<const std::string_view> columns) {
+  std::string_view found;
+  for (const std::string_view column : columns) {
+    if (!row.Has(column)) continue;
+    if (found.empty()) found = column;
+    if (row.At(found).text == row.At(column).text) continue;
+    return Status(
+        Code::kInvalid,
+        Msg("has both {} and {}, which fit the same field; rename the one that is not meant",
+            {found.substr(1), column.substr(1)}));
+  }
+  return found;
+}
 
 // Reads an OCDS identifier. It is a string; the id of a release may also be an integer.
 Result<std::string> ReadIdentifier(const Row& row, std::string_view key, bool number_allowed) {
@@ -247,22 +263,35 @@ Result<bool> ReadRupiah(const Row& row, const std::string& path, const RowSource
   return false;
 }
 
-// INAPROC's downloads of plans and of purchases both have "Total Nilai (Rp)". Only that of plans
-// has "Cara Pengadaan". Empty: the row has no budget.
-std::string_view BudgetColumn(const Row& row) {
-  constexpr std::string_view kTotal = "/total_nilai";
-  const std::string_view named = row.FirstOf(kRupValues);
-  return named.empty() && row.Has(kTotal) && row.Has("/cara_pengadaan") ? kTotal : named;
+// The columns that an export defines, if the row has all those of one export only.
+Result<RupColumns> ColumnsOfPlan(const Row& row) {
+  const auto fits = [&row](const RupColumns& one) {
+    return row.Has(one.code) && row.Has(one.title) && row.Has(one.value);
+  };
+  if (std::ranges::count_if(kRupLayouts, fits) == 1)
+    return *std::ranges::find_if(kRupLayouts, fits);
+  RupColumns found;
+  // Beside another code, "id" only numbers the rows, unless they look like an older export.
+  const bool is_older = row.Has(kRupLayouts[0].title) || row.Has(kRupLayouts[0].value);
+  std::vector<std::string_view> codes(std::from_range, kRupCodes);
+  if (is_older) codes.push_back(kRupLayouts[0].code);
+  ASSIGN_OR_RETURN(found.code, OnlyOf(row, codes));
+  if (found.code.empty()) found.code = kRupLayouts[0].code;
+  ASSIGN_OR_RETURN(found.title, OnlyOf(row, kRupTitles));
+  ASSIGN_OR_RETURN(found.value, OnlyOf(row, kRupValues));
+  // INAPROC's downloads of plans and of purchases both have "Total Nilai (Rp)". Only that of plans
+  // has "Cara Pengadaan".
+  if (found.value.empty() && row.Has("/total_nilai") && row.Has("/cara_pengadaan"))
+    found.value = "/total_nilai";
+  return found;
 }
 
 Status MapRup(const Row& row, const RowSource& source, MappedRow* mapped) {
   RowDraft* const draft = &mapped->draft;
-  // An older export has the plan's code in "id", so that wins over the columns of kRupCodes.
-  const bool is_older = row.Has("/id") && (row.Has(kRupTitles[0]) || row.Has(kRupValues[0]));
-  const std::string_view code = is_older ? "" : row.FirstOf(kRupCodes);
-  ASSIGN_OR_RETURN(const std::string id, ReadCode(row, code.empty() ? "/id" : code, source));
-  const std::string_view title = row.FirstOf(kRupTitles);
-  const std::string_view value = BudgetColumn(row);
+  ASSIGN_OR_RETURN(const RupColumns columns, ColumnsOfPlan(row));
+  const auto& [code, title, value] = columns;
+  ASSIGN_OR_RETURN(const std::string id, ReadCode(row, code, source));
+  ASSIGN_OR_RETURN(const std::string_view unit, OnlyOf(row, kRupUnits));
   if (title.empty() && value.empty()) {
     return {Code::kInvalid,
             Msg("has no title (nama or nama_paket) and no value (total_pagu or pagu)")};
@@ -272,7 +301,7 @@ Status MapRup(const Row& row, const RowSource& source, MappedRow* mapped) {
   draft->package = "rup/" + id;
   draft->item = "rup";
   draft->title = row.Text(title);
-  draft->unit = row.Text(row.FirstOf(kRupUnits));
+  draft->unit = row.Text(unit);
   // LKPP marks what was bought by "realisasi", and its records (pencatatan) by "_pct".
   draft->is_plan = !draft->title.empty() && !value.empty() && !row.HasKeyWith("realisasi") &&
                    !row.HasKeyWith("_pct");

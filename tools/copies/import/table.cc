@@ -76,14 +76,7 @@ Result<Sheet> ReadWithItsQuotes(std::string_view text, Table* table) {
   return other;
 }
 
-Result<Sheet> ReadTextSheet(std::string_view bytes, const KnownColumn& is_known, Table* table) {
-  std::string converted;
-  ASSIGN_OR_RETURN(std::string_view text, FromUnicode(bytes, &converted));
-  if (text.data() == bytes.data() && IsWindowsText(text)) {
-    converted = FromWindows(text);
-    text = converted;
-    table->notes.push_back({0, Msg("is not UTF-8, so it is read as Windows-1252")});
-  }
+Result<Sheet> ReadTextSheet(std::string_view text, const KnownColumn& is_known, Table* table) {
   if (text.ends_with('\x1a')) text.remove_suffix(1);  // the end of a file in DOS
   table->separator = ChooseSeparator(&text, is_known);
   return ReadWithItsQuotes(text, table);
@@ -235,10 +228,6 @@ Status Table::CheckCell(const Cell& cell) const {
   if (cell.kind == Cell::Kind::kFormulaWithoutValue) {
     return Wrong(cell.column,
                  Msg("has a formula without a value; open the workbook and save it again"));
-  }
-  if (!IsUtf8(cell.text)) {
-    return Wrong(cell.column,
-                 Msg("is not UTF-8, as the rest of the file is; save the file as UTF-8"));
   }
   constexpr std::string_view kErrors[] = {"#N/A",  "#REF!",  "#VALUE!", "#DIV/0!",
                                           "#NUM!", "#NAME?", "#NULL!",  "#SPILL!"};

@@ -6,46 +6,6 @@
 #include "replicator/base/utf8.h"
 
 namespace kembar::import {
-namespace {
-
-using namespace std::string_view_literals;
-
-bool HasNoWidth(char32_t code) {
-  return (code >= 0x200b && code <= 0x200f) || (code >= 0x202a && code <= 0x202e) ||
-         code == 0x2060 || code == 0xfeff || code == 0xad;
-}
-
-bool IsWhiteSpace(char32_t code) {
-  return code == ' ' || (code >= '\t' && code <= '\r') || code == 0xa0 ||
-         (code >= 0x2000 && code <= 0x200a) || code == 0x2028 || code == 0x2029 || code == 0x202f ||
-         code == 0x3000;
-}
-
-Result<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
-  Status broken(Code::kInvalid, Msg("is broken UTF-16 text"), Msg("save it again, as UTF-8"));
-  if (bytes.size() % 2 != 0) return broken;
-  const auto unit = [bytes, big_endian](size_t at) -> char32_t {
-    if (at >= bytes.size()) return 0;
-    const char32_t first = static_cast<unsigned char>(bytes[at]);
-    const char32_t second = static_cast<unsigned char>(bytes[at + 1]);
-    return big_endian ? (first << 8 | second) : (second << 8 | first);
-  };
-  std::string text;
-  text.reserve(bytes.size() / 2);
-  for (size_t at = 0; at < bytes.size(); at += 2) {
-    char32_t code = unit(at);
-    if (code >= 0xd800 && code <= 0xdfff) {
-      at += 2;
-      const char32_t low = unit(at);
-      if (code > 0xdbff || low < 0xdc00 || low > 0xdfff) return broken;
-      code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
-    }
-    AppendCharacter(code, &text);
-  }
-  return text;
-}
-
-}  // namespace
 
 Status CheckIsText(std::string_view bytes) {
   struct Known {
@@ -53,8 +13,6 @@ Status CheckIsText(std::string_view bytes) {
     MsgPattern what, hint;
   };
   static constexpr Known kKnown[] = {
-      {"\xff\xfe\0\0"sv, MsgPattern("is UTF-32 text"), MsgPattern("save it again, as UTF-8")},
-      {"\0\0\xfe\xff"sv, MsgPattern("is UTF-32 text"), MsgPattern("save it again, as UTF-8")},
       {"\x1f\x8b", MsgPattern("is packed by gzip"),
        MsgPattern("unpack it with gunzip, and import what comes out")},
       {"\x28\xb5\x2f\xfd", MsgPattern("is packed by zstd"), MsgPattern("unpack it with unzstd")},
@@ -73,50 +31,6 @@ Status CheckIsText(std::string_view bytes) {
     if (bytes.starts_with(known.begin)) return {Code::kInvalid, known.what, known.hint};
   }
   return {};
-}
-
-Result<std::string_view> FromUnicode(std::string_view bytes, std::string* converted) {
-  // Without a byte order mark, the zero bytes of the first two characters show UTF-16.
-  const auto zeros_at = [bytes](size_t at) {
-    return bytes.size() >= 4 && bytes[at] == 0 && bytes[at + 2] == 0 && bytes[1 - at] != 0;
-  };
-  const bool big_endian = bytes.starts_with("\xfe\xff") || zeros_at(0);
-  if (big_endian || bytes.starts_with("\xff\xfe") || zeros_at(1)) {
-    ASSIGN_OR_RETURN(*converted, FromUtf16(bytes, big_endian));
-    bytes = *converted;
-  }
-  if (bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
-  return bytes;
-}
-
-bool IsWindowsText(std::string_view bytes) {
-  bool any = false;
-  for (size_t at = 0; at < bytes.size(); ++at) {
-    if (static_cast<unsigned char>(bytes[at]) < 0x80) continue;
-    if (FirstCharacter(bytes.substr(at)).valid) return false;
-    any = true;
-  }
-  return any;
-}
-
-std::string FromWindows(std::string_view bytes) {
-  // The bytes 0x80 to 0x9f. All others have the number of their character.
-  constexpr std::u32string_view kOwn = U"€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ";
-  static_assert(kOwn.size() == 32);
-  std::string text;
-  text.reserve(bytes.size());
-  for (const char c : bytes) {
-    const char32_t code = static_cast<unsigned char>(c);
-    AppendCharacter(code >= 0x80 && code < 0xa0 ? kOwn[code - 0x80] : code, &text);
-  }
-  return text;
-}
-
-void AppendCharacter(char32_t code, std::string* text) {
-  constexpr char32_t kLeads[] = {0, 0xc0, 0xe0, 0xf0};
-  unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  text->push_back(static_cast<char>(kLeads[more] | code >> (6 * more)));
-  while (more-- > 0) text->push_back(static_cast<char>(0x80 | (code >> (6 * more) & 0x3f)));
 }
 
 std::string Tidy(std::string_view utf8, size_t bytes_max) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// text.h — turns the bytes of a file into UTF-8, and tidies texts that people have typed or pasted.
+// text.h — tells files that are not text, and tidies texts that people have typed or pasted.
 //
 // Pure.
 #pragma once
@@ -14,18 +14,6 @@ namespace kembar::import {
 // kInvalid: the bytes are a well-known kind of file that is not text. The hint says how to convert
 // it.
 Status CheckIsText(std::string_view bytes);
-
-// Returns the text without its byte order mark. UTF-16 is converted into `converted`, and the
-// result then points there. kInvalid: the UTF-16 is broken.
-Result<std::string_view> FromUnicode(std::string_view bytes, std::string* converted);
-
-// Whether the text has bytes above 127, and none of them is a part of a UTF-8 character.
-bool IsWindowsText(std::string_view bytes);
-// Converts Windows-1252, which Excel writes as plain "CSV".
-std::string FromWindows(std::string_view bytes);
-
-// Appends the character as UTF-8.
-void AppendCharacter(char32_t code, std::string* text);
 
 // Replaces white space and control characters by single spaces and removes them at both ends. Cuts
 // the text to `bytes_max` between two characters and adds an ellipsis. `utf8` must be valid.

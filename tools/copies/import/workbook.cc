@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/utf8.h"
 #include "tools/copies/import/amount.h"
 #include "tools/copies/import/bounds.h"
 #include "tools/copies/import/date.h"

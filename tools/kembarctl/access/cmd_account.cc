@@ -82,21 +82,18 @@ Result<std::string> ReadPassword(const std::string& file) {
   if (file != "-") opened.open(file);
   std::istream& in = file == "-" ? std::cin : opened;
   if (!in) return Status(Code::kIo, Msg("the file {} cannot be read", {file}));
-  // A terminal or a pipe may not end after the line. In UTF-16, a line ends with more than one
-  // byte.
+  // A terminal or a pipe may not end after the line.
   std::string bytes;
   for (char c = 0; bytes.size() < kPasswordFileBytesMax && in.get(c);) {
     bytes += c;
-    const bool plain = c == '\n' && bytes.find('\0') == std::string::npos &&
-                       !bytes.starts_with("\xff\xfe") && !bytes.starts_with("\xfe\xff");
-    if (plain && !import::Trim(bytes).empty()) break;
+    if (c == '\n' && !import::Trim(bytes).empty()) break;
   }
   ASSIGN_OR_RETURN(const std::string password,
                    import::FirstTypedLine(bytes).Prepend(Msg::Plain(file)));
   const auto begins_character = [](char c) { return (static_cast<unsigned char>(c) >> 6) != 2; };
   const auto characters = static_cast<size_t>(std::ranges::count_if(password, begins_character));
   if (characters >= kPasswordCharactersMin && password.size() <= kPasswordBytesMax &&
-      IsUtf8(password) && !HasControlCharacter(password)) {
+      !HasControlCharacter(password)) {
     return password;
   }
   return Status(Code::kInvalid, Msg("a password is one line of 12 to 256 characters"),

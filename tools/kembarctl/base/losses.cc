@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/base/losses.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 
 #include "replicator/schema/items.h"
+#include "tools/common/client/ignored.h"
 #include "tools/kembarctl/base/context.h"
 
 namespace kembar::ctl {
@@ -114,16 +116,17 @@ common::Json RecordNames(const std::vector<v1::Record>& records) {
   });
 }
 
-void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignored, Answer* answer) {
+void NameIgnored(const client::LogHandle& handle, Answer* answer) {
   // A command may have answered without a log, such as a takeover that is not due.
   if (handle.log().empty() || !answer->json.is_object()) return;
   const auto node = handle.Reader();
-  const auto add = [ignored](const v1::Record& record) { ignored->Add(record); };
+  IgnoredList list;
+  const auto add = [&list](const v1::Record& record) { list.records.push_back(record); };
   const Status asked =
       node.ok() ? client::ForEachIgnored(node->get(), handle.log(), {}, add) : node.status();
   // All is restored already, so the command must not fail.
   if (!asked.ok()) Note(Msg("warning: the ignored records cannot be listed: {}", {asked.what()}));
-  IgnoredList list{ignored->list()};
+  std::ranges::sort(list.records, {}, &v1::Record::index);
   if (!list.records.empty()) AddToAnswer("ignored", std::move(list), answer);
 }
 

@@ -4,7 +4,6 @@
 #pragma once
 
 #include "replicator/base/status.h"
-#include "tools/common/client/ignored.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/client/losses.h"
 #include "tools/kembarctl/terminal/answer.h"
@@ -16,8 +15,7 @@ namespace kembar::ctl {
 Result<Answer> WithLosses(Result<Answer> answer, const client::DamageLosses::List& lost);
 
 // Adds the key "ignored", and a table for people, if the log has records that do not count.
-// `ignored` has those that were met at an older node.
-void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignored, Answer* answer);
+void NameIgnored(const client::LogHandle& handle, Answer* answer);
 
 // Lists records without their payloads.
 common::Json RecordNames(const std::vector<v1::Record>& records);

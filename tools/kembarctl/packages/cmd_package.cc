@@ -163,16 +163,6 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
     return tables.empty() || tables.contains(table);
   };
   const auto rows_of = [](const char* table) { return kRowPrefix + std::string(table) + "/"; };
-  // A node before 0.5.0 does not search the codes of tenders itself.
-  for (const std::string& table : PageSettings().tenders) {
-    if (!has(table.c_str()) || text.find(' ') != std::string::npos) continue;
-    const std::string item = rows_of(table.c_str()) + text;
-    const auto take = [&](const LoggedVersion& row) {
-      if (row.item == item) found.insert(row.package);
-      return true;
-    };
-    RETURN_IF_ERROR(log.Versions({"", item, kNewestRecord}, take));
-  }
   const auto list = [&](const std::string& prefix, auto take) {
     const auto each = [&](const LoggedVersion& item) {
       if (take(item)) found.insert(item.package);

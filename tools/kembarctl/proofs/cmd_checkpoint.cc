@@ -21,17 +21,9 @@ struct CheckpointOptions {
   std::string node;
 };
 
-// A node of an older protocol does not know the service. With TLS it says that nobody may call it.
-Status CheckSigns(const client::NodeView& node) {
-  if (node.status.release().newest_protocol() >= kCheckpointsProtocol) return {};
-  return {Code::kUnimplemented, Msg("the version of {} signs no checkpoints", {node.name}),
-          Msg("upgrade that site")};
-}
-
 Result<v1::CheckpointsResponse> AskForCheckpoints(Context* context, const client::NodeView& node,
                                                   uint64_t covering) {
   RETURN_IF_ERROR(node.error);
-  RETURN_IF_ERROR(CheckSigns(node));
   auto request = client::RequestFor<v1::CheckpointsRequest>(context->handle.log());
   request.set_covering(covering);
   request.set_with_handed(true);
@@ -258,7 +250,6 @@ Result<RotatedKeys> RunRotateKeys(Context* context, const CheckpointOptions& opt
   const client::NodeView* const node = cluster->Find(cluster->NameOf(options.node));
   if (node == nullptr) return Status(Code::kNotFound, Msg("no site is called {}", {options.node}));
   RETURN_IF_ERROR(node->error.Prepend(Msg::Plain(node->label())));
-  RETURN_IF_ERROR(CheckSigns(*node));
   ASSIGN_OR_RETURN(
       const v1::RotateKeysResponse answer,
       client::Call(cluster->Stubs(node->address)->checkpoints.get(),

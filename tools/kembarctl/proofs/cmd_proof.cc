@@ -54,10 +54,6 @@ Result<std::string> FetchProofFrom(Context* context, const client::NodeView& vie
     const Status status = client::ReadStream(node->tender, &v1::Tender::Stub::Prove, request, take,
                                              client::Deadline::Never(), client::kMayBeSilent);
     if (status.ok()) return bytes;
-    if (status.code() == Code::kUnimplemented) {
-      return Status(Code::kUnimplemented, Msg("{} is too old to make a proof", {view.label()}),
-                    Msg("upgrade both sites; they then sign all records, the old ones too"));
-    }
     if (status.code() != Code::kPrecondition || alone || !backoff.Wait(deadline)) return status;
   }
 }

@@ -168,15 +168,12 @@ bool IsVerdictWord(const std::string& typed) {
 
 Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
                                                       propose::Survey* survey,
-                                                      const mapping::Mapping& now,
-                                                      ExampleReply* reply) {
+                                                      const mapping::Mapping& now) {
   Note(Msg("One example shows Kembar which table has the tenders."));
   for (int attempt = 0; attempt < kExampleAttempts; ++attempt) {
     const Result<std::string> typed = terminal.Ask(
         Msg("The code or the title of one tender in SPSE, or Enter to skip"), "", kExampleWait);
-    *reply = typed.ok() ? ExampleReply::kSkipped : ExampleReply::kSilence;
     if (!typed.ok() || typed->empty() || *typed == "-" || IsVerdictWord(*typed)) break;
-    *reply = ExampleReply::kNamed;
     bool unchosen = false;
     Result<propose::Proposal> proposal = ProposeByExample(terminal, survey, {}, *typed, &unchosen);
     if (unchosen && proposal.ok()) break;

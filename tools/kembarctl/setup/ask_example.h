@@ -45,13 +45,11 @@ struct MappingByExample {
   mapping::Mapping mapping;
   std::string package;  // the tender that was named; empty: the rules stay the same
 };
-enum class ExampleReply : uint8_t { kSilence, kSkipped, kNamed };
 // Whether this is yes, no or later, which answer another question.
 bool IsVerdictWord(const std::string& typed);
 // Returns nothing after silence or an empty answer, and if the example changes nothing in `now`.
 Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
                                                       propose::Survey* survey,
-                                                      const mapping::Mapping& now,
-                                                      ExampleReply* reply);
+                                                      const mapping::Mapping& now);
 
 }  // namespace kembar::ctl

@@ -257,9 +257,6 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   }
   // SetUpSite refuses a server that is set up, whatever the answers would be.
   if (!office::IsConfigured(site.dir)) RETURN_IF_ERROR(AskAll(context, &site));
-  site.is_hub = [context, access_file = site.dir + "/access.toml"](const std::string& name) {
-    return AskWhetherHub(*context, name, access_file);
-  };
   v1::Site other;
   ASSIGN_OR_RETURN(const bool leads, office::SetUpSite(context->handle, &site, &other));
   if (!leads && !site.hub) office::PrepareTakeover(site.dir, site.log, &context->terminal);
@@ -286,23 +283,6 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
 }
 
 }  // namespace
-
-bool AskWhetherHub(const Context& context, const std::string& site,
-                   const std::string& access_file) {
-  Note(Msg("{} has an older version, which does not say whether it is a hub.", {SiteName(site)}));
-  if (context.terminal.CanAsk()) {
-    const Result<std::string> typed = context.terminal.Ask(
-        Msg("Type hub if it only keeps copies, or press Enter if it can run SPSE"), "",
-        kAnswerWait);
-    if (typed.ok() && client::IsSame(*typed, "hub")) return true;
-  }
-  Note(
-      Msg("Warning: its people get the rights of a mirror that can run SPSE. If it is a hub, write "
-          "this into their entry in {}:",
-          {access_file}));
-  Note(Msg::Plain(R"(  may = ["status", "read", "report"])"));
-  return false;
-}
 
 void AddInitCommands(CommandLine* line) {
   const auto o = std::make_shared<InitOptions>();

@@ -318,14 +318,6 @@ void AdviseEmptyServer(const std::string& dir, const v1::StatusResponse& here) {
     Note(Msg("Note: {}", {advice}));
 }
 
-// Rights that access.toml has already stay as they are.
-Result<bool> AreRightsUndecided(const office::SiteFiles& site, const office::JoinResult& joined) {
-  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
-  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(site.access_file));
-  return institution != site.institution &&
-         common::WithAccess(text, institution, joined.log, /*administer=*/true) != text;
-}
-
 }  // namespace
 
 common::Json JoinedSites::Json() const {
@@ -373,10 +365,7 @@ Result<JoinedSites> JoinFromRunningSite(Context* context, const std::string& dir
   if (replaced == common::Occupant::kEarlier)
     office::NameHandedPackages(own, here, joined.site.name());
   ASSIGN_OR_RETURN(const bool hub, office::IsHubOf(dir, here, joined.site.name()));
-  ASSIGN_OR_RETURN(const bool undecided, AreRightsUndecided(site, joined));
-  const bool joins_hub = undecided && office::MayBeUndeclaredHub(joined.welcome)
-                             ? AskWhetherHub(*context, joined.site.name(), site.access_file)
-                             : joined.welcome.hub();
+  const bool joins_hub = joined.welcome.hub();
   // `hub`: this site is the other's hub already. `joins_hub`: the other is a hub, whose people may
   // not administer the log. `is_its_hub`: this site becomes the other's hub now.
   const bool is_its_hub = joined.welcome.guest_is_hub();

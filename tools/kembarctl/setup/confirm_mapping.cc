@@ -119,38 +119,24 @@ Result<std::optional<MappingVerdict>> OfferExample(const Terminal& terminal,
 
 // Returns the verdict on the example's packages. Nothing: the packages in `file` are the same.
 Result<std::optional<MappingVerdict>> TryExample(const Terminal& terminal, propose::Survey* survey,
-                                                 const std::string& file, ExampleReply* reply) {
+                                                 const std::string& file) {
   ASSIGN_OR_RETURN(const mapping::Mapping now, office::ReadMappingFile(file));
-  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey, now, reply));
+  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey, now));
   if (better && !better->package.empty()) return OfferExample(terminal, survey, *better, now, file);
   if (better) RETURN_IF_ERROR(ReplaceMapping(file, better->mapping.text()));
   return std::optional<MappingVerdict>();
 }
 
-// Up to 0.8.0 the example came after the packages, and scripts answer in that order. Such a script
-// has typed its verdict ahead, or lets the first question pass, or names a tender at the second.
 Result<MappingVerdict> AskExampleAndPackages(const Terminal& terminal, propose::Survey* survey,
                                              const std::string& file) {
-  const bool packages_first = IsVerdictWord(terminal.TypedAhead().value_or(""));
-  ExampleReply reply = ExampleReply::kSilence;
-  if (!packages_first) {
-    ASSIGN_OR_RETURN(const auto of_example, TryExample(terminal, survey, file, &reply));
-    if (of_example) return *of_example;
-  }
+  ASSIGN_OR_RETURN(const auto of_example, TryExample(terminal, survey, file));
+  if (of_example) return *of_example;
   ASSIGN_OR_RETURN(const mapping::Mapping mapping, office::ReadMappingFile(file));
   ASSIGN_OR_RETURN(const MappingAnswer answer,
                    AskAboutPackages(terminal, survey, mapping, {}, kCompareWait));
   if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
     RETURN_IF_ERROR(ReplaceMapping(file, text));
-  const std::string typed = answer.typed.value_or("");
-  // Yes, no and later have neither a blank nor a digit, so this is a title or a code.
-  const bool is_example =
-      reply != ExampleReply::kNamed && typed.find_first_of(" 0123456789") != std::string::npos;
-  if (is_example) terminal.PutBack(typed);
-  if (!packages_first && !is_example && (reply != ExampleReply::kSilence || !answer.typed))
-    return answer.verdict;
-  ASSIGN_OR_RETURN(const auto anew, TryExample(terminal, survey, file, &reply));
-  return anew.value_or(answer.verdict);
+  return answer.verdict;
 }
 
 void NoteUnproven() {
@@ -207,8 +193,7 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   answer.asked = true;
   const Result<std::string> typed = terminal.Ask(
       Msg("Does the application show the same files? Type yes, no or later"), "", wait);
-  if (typed.ok()) answer.typed = *typed;
-  const std::string word = absl::AsciiStrToLower(answer.typed.value_or(""));  // none means later
+  const std::string word = absl::AsciiStrToLower(typed.ok() ? *typed : "");  // none means later
   if (word == "no" || word == "tidak") answer.verdict = MappingVerdict::kDifferent;
   if (word != "yes" && word != "ya") return answer;
   answer.verdict = MappingVerdict::kSame;

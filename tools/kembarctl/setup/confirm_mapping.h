@@ -24,7 +24,6 @@ struct MappingAnswer {
   bool asked = false;  // false: there is no terminal, or no package with files to show
   MappingVerdict verdict = MappingVerdict::kOpen;
   std::string text = {};  // the mapping with the rules that the person has confirmed; empty: none
-  std::optional<std::string> typed = {};  // nothing: nobody has answered
 };
 
 // Three of these packages with their files, in the reader's language.

@@ -57,8 +57,4 @@ struct ProtectionReport {
 Result<ProtectionReport> ProtectAndCheck(Context* context, const office::ProtectionPlan& protection,
                                          const std::function<void()>& started = {});
 
-// For a site that has not said whether it is a hub. If nobody answers, it is taken for a mirror,
-// because scripts of a mirror need its rights. A warning says so.
-bool AskWhetherHub(const Context& context, const std::string& site, const std::string& access_file);
-
 }  // namespace kembar::ctl

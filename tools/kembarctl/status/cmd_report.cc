@@ -36,39 +36,6 @@ struct OutageFacts {
                            {"time", common::TimeOrNull(changed_us)}};
     return json;
   }
-  std::string Text() const {
-    std::string text =
-        status.Text() + SayLine(
-                            "\n{last_change.primary} is the primary site since "
-                            "{last_change.time:time}: {last_change.reason}",
-                            control.primary(), common::TimeOrNull(changed_us), control.reason());
-    if (!control.actor().empty()) text += SayLine("By: {last_change.actor}", control.actor());
-    if (!control.assurance().empty())
-      text += SayLine("Assurance given: {last_change.word}", control.assurance());
-    return text;
-  }
-};
-
-// What `status` or `package show` says, beside the node's statement. People get this text only if
-// the node writes no statement, as in version 0.1.0.
-struct ReportFacts {
-  std::variant<OutageFacts, ShownPackage> subject;
-  std::optional<common::Json> statement;
-
-  common::Json Json() const {
-    common::Json json = std::visit([](const auto& facts) { return facts.Json(); }, subject);
-    if (statement) json["statement"] = *statement;
-    return json;
-  }
-  std::string Text() const {
-    const std::string title = std::holds_alternative<OutageFacts>(subject)
-                                  ? Say("Outage report")
-                                  : Say("Statement about a tender package");
-    const std::string text = std::visit([](const auto& facts) { return facts.Text(); }, subject);
-    return "# " + title + "\n\n" + Say("as of {}", {TimestampText(WallUs(), 0, ReaderLanguage())}) +
-           "\n\n" + MarkdownBlock(text) + "\n" + Say("Place and date:") + " ____________\n\n" +
-           Say("Name, office and signature:") + " ____________\n";
-  }
 };
 
 Result<OutageFacts> DescribeLog(Context* context) {
@@ -88,22 +55,14 @@ Result<OutageFacts> DescribeLog(Context* context) {
   return OutageFacts{std::move(status), log.control(), time_us};
 }
 
-Result<ReportFacts> FactsOfReport(Context* context, const std::string& package,
-                                  std::optional<common::Json> statement = {}) {
+// What `status` or `package show` says. It goes beside the node's statement.
+Result<common::Json> FactsOfReport(Context* context, const std::string& package) {
   if (package.empty()) {
-    ASSIGN_OR_RETURN(OutageFacts outage, DescribeLog(context));
-    return ReportFacts{std::move(outage), std::move(statement)};
+    ASSIGN_OR_RETURN(const OutageFacts outage, DescribeLog(context));
+    return outage.Json();
   }
-  ASSIGN_OR_RETURN(ShownPackage shown, ShowPackage(context, package));
-  return ReportFacts{std::move(shown), std::move(statement)};
-}
-
-Result<ReportFacts> ReportOfOldNode(Context* context, const ReportOptions& options) {
-  if (options.format != "markdown" || !options.from.empty() || !options.to.empty()) {
-    return Status(Code::kPrecondition, Msg("this node is too old to write such a statement"),
-                  Msg("upgrade it, or name another one with --at"));
-  }
-  return FactsOfReport(context, options.package);
+  ASSIGN_OR_RETURN(const ShownPackage shown, ShowPackage(context, package));
+  return shown.Json();
 }
 
 Result<v1::StatementRequest> StatementRequestOf(const ReportOptions& options) {
@@ -132,7 +91,6 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
   const std::string& at = context->selected.at;
   ASSIGN_OR_RETURN(const client::NodeView* const view,
                    at.empty() ? context->handle.BestNode() : context->handle.Site(at));
-  if (!view->status.has_release()) return AnswerOf(ReportOfOldNode(context, options));
   const auto node = context->handle.cluster()->Stubs(view->address);
   ASSIGN_OR_RETURN(const common::NodeStatement statement,
                    common::ReadStatement(node.get(), request));
@@ -148,7 +106,10 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
   if (!statement.facts) {
     return Status(Code::kCorrupt, Msg("the statement of {} cannot be read", {view->label()}));
   }
-  return AnswerOf(FactsOfReport(context, statement.package, statement.facts));
+  Answer answer;
+  ASSIGN_OR_RETURN(answer.json, FactsOfReport(context, statement.package));
+  answer.json["statement"] = *statement.facts;
+  return answer;
 }
 
 }  // namespace

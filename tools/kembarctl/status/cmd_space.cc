@@ -204,10 +204,6 @@ Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t 
   // The node answers after each slice of the log, unless its disk hangs.
   const Status read = client::ReadStream(node->tender, &v1::Tender::Stub::Space, request, take,
                                          client::Deadline::Never(), 4 * handle.timeout());
-  if (read.code() == Code::kUnimplemented) {
-    return Status(read.code(), Msg("the node is too old to say what uses its disk space"),
-                  Msg("upgrade it, or name another site with --at"));
-  }
   RETURN_IF_ERROR(read);
   return last;
 }

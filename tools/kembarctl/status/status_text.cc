@@ -291,22 +291,6 @@ std::string LeftToCopyLines(const common::LogView& view) {
   return text;
 }
 
-// Names the sites that are known to keep features off. That is no alarm: the data is safe.
-std::string FeaturesOff(const common::LogView& view) {
-  std::string text;
-  for (const auto& [name, release] : common::ReleasesOf(view)) {
-    std::string names;
-    for (const Feature& feature : Features()) {
-      if (!release || MembersWithout(feature, {{name, release}}).empty()) continue;
-      names.append(names.empty() ? "" : ", ").append(feature.name);
-    }
-    if (names.empty()) continue;
-    text += Say("{} has the older version {}.", {SiteName(name), release->version}) + "\n" +
-            Say("Until it is upgraded, these features are off: {}.", {names}) + "\n";
-  }
-  return text;
-}
-
 // The site whose count is shown: the primary, or else the mirror with the most records. But a
 // mirror knows slightly earlier that it has caught up, and the verdict takes its word, too.
 const common::NodeRow* CountingSite(const common::LogView& view) {
@@ -424,8 +408,7 @@ std::string ExplanationText(const common::LogView& view, const Summary& summary,
     if (!in_outage || line != summary.recovery_point) text += line + "\n";
   }
   if (in_outage) text += AccountOfStatus(view, *recovery, space);
-  text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view, space) +
-          FeaturesOff(view);
+  text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view, space);
   if (recovery && !in_outage) text += "\n" + AccountOfStatus(view, *recovery, space);
   return text;
 }

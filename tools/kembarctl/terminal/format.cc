@@ -7,9 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <clocale>
 #include <cstdlib>
-#include <cwchar>
 #include <memory>
 #include <sstream>
 #include <utility>
@@ -34,13 +32,6 @@ constexpr size_t kNameWidthMax = 24;  // the first column names the row, and is 
 constexpr std::string_view kGap = "  ";
 constexpr int64_t kRedrawMs = 100;
 
-size_t GlyphWidth(char32_t code) {
-  // The C library knows the widths if its character set is Unicode. Only this function uses it.
-  static const bool unicode = std::setlocale(LC_CTYPE, "C.UTF-8") != nullptr;
-  const int width = unicode ? wcwidth(static_cast<wchar_t>(code)) : 1;
-  return width < 0 ? 1 : static_cast<size_t>(width);
-}
-
 // Breaks `text` into lines of at most `width` columns, at blanks where it has some.
 std::vector<std::string> LinesOfCell(std::string_view text, size_t width) {
   std::vector<std::string> lines;
@@ -48,7 +39,7 @@ std::vector<std::string> LinesOfCell(std::string_view text, size_t width) {
     size_t fits = 0;
     for (size_t used = 0;;) {
       const Utf8Character glyph = FirstCharacter(text.substr(fits));
-      used += GlyphWidth(glyph.code);
+      used += DisplayWidth(text.substr(fits, glyph.bytes));
       if (used > width) break;
       fits += glyph.bytes;
     }
@@ -179,16 +170,6 @@ std::string FormatTenths(double value) { return fmt::format("{:.1f}", value); }
 
 std::string FormatTimestamp(int64_t time_us) {
   return TimestampText(time_us, ReaderNowUs(), ReaderLanguage());
-}
-
-size_t DisplayWidth(std::string_view text) {
-  size_t width = 0;
-  while (!text.empty()) {
-    const Utf8Character glyph = FirstCharacter(text);
-    width += GlyphWidth(glyph.code);
-    text.remove_prefix(glyph.bytes);
-  }
-  return width;
 }
 
 std::string Printable(std::string_view text) { return PlainLine(text); }

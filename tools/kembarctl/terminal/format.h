@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "node/service/language.h"
+#include "replicator/base/utf8.h"
 #include "tools/common/client/audience.h"
 
 namespace kembar::ctl {
@@ -42,10 +43,6 @@ std::string FormatCount(uint64_t count);
 std::string FormatTenths(double value);
 // Returns "17 Dec 2026 13:56:04 WIB", or only "13:56:04 WIB" for a time of today.
 std::string FormatTimestamp(int64_t time_us);
-
-// The number of terminal columns that `text` needs: 2 for East Asian wide characters and emoji, 0
-// for combining marks, 1 for a byte that is not valid UTF-8.
-size_t DisplayWidth(std::string_view text);
 
 // Makes `text` safe for one line on a terminal: line breaks and tabs become spaces, other control
 // characters and invalid bytes become U+FFFD.

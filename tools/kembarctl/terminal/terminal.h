@@ -45,8 +45,6 @@ class Terminal final : public client::Audience {
                           client::Millis wait) const;
   // The line that was typed before its question was asked. The next Ask returns it.
   std::optional<std::string> TypedAhead() const;
-  // Keeps an answer that was meant for the next Ask.
-  void PutBack(const std::string& typed) const { ahead_ = typed; }
 
  private:
   const bool yes_;

@@ -118,7 +118,7 @@ class DrillRun {
     RETURN_IF_ERROR(Plan());
     drill_.as_of = plan_.index;
     drill_.age_seconds = AgeOfPlan(plan_, status->begun_us(), drill_.time_us);
-    RETURN_IF_ERROR(TakeSample(view));
+    RETURN_IF_ERROR(TakeSample());
     const DrillSpace needed = SpaceOfRestored(plan_);
     ASSIGN_OR_RETURN(const DrillSpace free, MeasureDrillSpace(options_.directory));
     RETURN_IF_ERROR(CheckDrillSpace(options_.directory, free, needed, reserve));
@@ -132,14 +132,15 @@ class DrillRun {
   }
 
   // Leaves only a sample of the files in the copy, if the site has chosen that.
-  Status TakeSample(const common::LogView& view) {
+  Status TakeSample() {
     std::vector<files::PlacedDocument>& files = plan_.files.found.documents;
     const auto is_own = [](const auto& one) { return files::IsOwnFile(one.document.path); };
     const int64_t count = std::ssize(files) - std::ranges::count_if(files, is_own);
     if (config_.sample_files == 0 || count <= config_.sample_files) return {};
     ASSIGN_OR_RETURN(const DrillRecords drill_records, ReadDrillRecords(handle_));
-    if (const Msg why = WhyNoSample(drill_records, common::ReleasesOf(view)); !why.empty()) {
-      handle_.audience()->Note(why);
+    if (HasFailedDrill(drill_records)) {
+      handle_.audience()->Note(
+          Msg("This drill restores all files, because an earlier one has failed."));
       return {};
     }
     std::erase_if(files, is_own);

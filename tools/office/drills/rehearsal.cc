@@ -209,14 +209,6 @@ class RehearsalRun {
       drill_.troubles.insert(drill_.troubles.begin(),
                              Msg("SPSE did not work on the restored data").English());
     }
-    ASSIGN_OR_RETURN(const DrillRecords drill_records, ReadDrillRecords(handle_));
-    const common::LogView view = common::MakeLogView(handle_.cluster()->nodes(), handle_.log());
-    if (WouldMisleadOlderSite(drill_records, drill_, common::ReleasesOf(view))) {
-      handle_.audience()->Note(
-          Msg("The answer is not recorded, because an older site would end the alarm of the failed "
-              "drill."));
-      return {};
-    }
     return handle_.Put(kNoPackage, kDrillPrefix + drill_.site, EncodeDrill(drill_))
         .status()
         .Prepend(Msg("the answer cannot be recorded"));

@@ -8,38 +8,16 @@
 #include "node/service/language.h"
 
 namespace kembar::office {
-namespace {
-
-DrillSelector HistoryOfDrills(const DrillRecords& drill_records) {
-  DrillSelector history;
-  for (const auto& [index, drill] : drill_records) history.Take(drill);
-  return history;
-}
-
-}  // namespace
 
 Result<DrillRecords> ReadDrillRecords(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   return history::ReadDrills(log.get());
 }
 
-Msg WhyNoSample(const DrillRecords& drill_records, const Releases& members) {
-  const std::vector<std::string> older = MembersWithout(kSampleDrillsFeature, members);
-  if (!older.empty()) {
-    return Msg(
-        "This drill restores all files. Samples wait for {}, whose version is older or not known.",
-        {AndMsg(older)});
-  }
-  if (!HistoryOfDrills(drill_records).has_failure()) return {};
-  return Msg("This drill restores all files, because an earlier one has failed.");
-}
-
-bool WouldMisleadOlderSite(const DrillRecords& drill_records, const Drill& next,
-                           const Releases& members) {
-  DrillSelector history = HistoryOfDrills(drill_records);
-  history.Take(next);
-  return next.result == DrillResult::kPassed && history.has_failure() &&
-         !MembersWithout(kSampleDrillsFeature, members).empty();
+bool HasFailedDrill(const DrillRecords& drill_records) {
+  DrillSelector history;
+  for (const auto& [index, drill] : drill_records) history.Take(drill);
+  return history.has_failure();
 }
 
 TakeoverTime ExpectTakeoverTime(const DrillRecords& drill_records, const TakeoverFacts& facts) {

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "replicator/health/evidence/drill.h"
-#include "replicator/schema/protocols.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/history/drills.h"
 #include "tools/office/rebuild/agenda.h"
@@ -19,13 +18,8 @@ namespace kembar::office {
 using history::DrillRecords;
 Result<DrillRecords> ReadDrillRecords(const client::LogHandle& handle);
 
-// Says why the next drill must restore all files. Empty: a sample will do.
-Msg WhyNoSample(const DrillRecords& drill_records, const Releases& members);
-
-// An older site takes each drill for a whole one. Says whether `next` would end an alarm there that
-// must stay.
-bool WouldMisleadOlderSite(const DrillRecords& drill_records, const Drill& next,
-                           const Releases& members);
+// After a failure, the next drill restores all files, and no sample.
+bool HasFailedDrill(const DrillRecords& drill_records);
 
 struct TakeoverTime {
   std::optional<double> seconds;  // without warm standbys; unset: it is not known

@@ -102,7 +102,7 @@ Result<std::string> WrittenNumber(const mapping::Mapping& mapping,
                                   const mapping::NumberedTable& rule) {
   ASSIGN_OR_RETURN(
       const ConfigFile file,
-      ConfigFile::Parse(mapping::Mapping::FromStored(mapping.text()), "",
+      ConfigFile::Parse(TextOfMapping(mapping.text()), "",
                         {"[[package]]", "[[member]]", "[[unit]]", "[[document]]",
                          "[[document_column]]", "[[files]]", "[[linked]]", "[[attachment]]"}));
   const auto nth = static_cast<size_t>(&rule - mapping.attachments().tables().data());

@@ -46,12 +46,6 @@ Obstacle ObstacleOfVerdict(RevocationVerdict verdict) {
   return {"refused", Msg("the node there has refused the entry")};
 }
 
-// Whether the peer has a version from 0.0.x to 0.7.x. These cannot revoke a name up to a time.
-bool KnowsOnlySerials(const v1::RevocationsAtPeer& peer) {
-  const std::string& version = peer.release().version();
-  return version.starts_with("0.") && version.size() > 3 && version[3] == '.' && version[2] < '8';
-}
-
 // `at` is the position of the revocation in the node's list, or else the size of that list.
 Obstacle ObstacleAt(const v1::RevocationStatus* node, const v1::RevocationsAtPeer& peer,
                     size_t at) {
@@ -61,12 +55,6 @@ Obstacle ObstacleAt(const v1::RevocationStatus* node, const v1::RevocationsAtPee
             false};
   }
   if (peer.name().empty()) return {"no-peer", Msg("this node has no [[peer]] section for it")};
-  if (peer.has_release() && peer.release().newest_protocol() < kRevocationsProtocol) {
-    return {"old-version",
-            KnowsOnlySerials(peer)
-                ? Msg("Kembar there refuses only revoked serial numbers, so upgrade it")
-                : Msg("Kembar there is too old to receive or confirm revocations")};
-  }
   if (at < peer.verdicts().size())
     return ObstacleOfVerdict(static_cast<RevocationVerdict>(peer.verdicts()[at]));
   const auto sent = static_cast<size_t>(node->revocations_size());
@@ -83,19 +71,13 @@ std::string NameInCommand(const Revocation& one, const std::string& institution)
   return institution + one.who.substr(kIdentityScheme.size() + institution.size());
 }
 
-bool KnowsIssuers(const v1::RevocationsAtPeer& peer) {
-  return !peer.verdicts().empty() || peer.release().newest_protocol() >= kRevocationsProtocol;
-}
-
 // A revocation names a serial number, or all certificates of a name that were issued up to a time.
-// So of one name and issuer, the latest time covers the others. Without the issuers, these commands
-// work in 0.8.0 too.
+// So of one name and issuer, the latest time covers the others.
 std::vector<std::string> CommandsToRevoke(const std::vector<Revocation>& revocations,
-                                          const std::string& institution, bool with_issuers) {
+                                          const std::string& institution) {
   std::vector<std::string> commands;
   std::map<std::string, Revocation> latest;
-  for (Revocation one : revocations) {
-    if (!with_issuers) one.issuer.clear();
+  for (const Revocation& one : revocations) {
     if (!one.serial.empty()) {
       commands.push_back("echo '" + Revocation{one.who, one.serial, 0, one.issuer}.Line() +
                          "' | sudo tee -a /etc/kembar/authorities.pem");
@@ -112,13 +94,6 @@ std::vector<std::string> CommandsToRevoke(const std::vector<Revocation>& revocat
   for (const auto& [time, names] : names_by_time)
     commands.push_back(Fill("sudo kembar-certificates revoke {}--issued-until {}", {names, time}));
   return commands;
-}
-
-std::vector<Revocation> RevokedSerialsOf(const Revocations& file, const std::string& institution) {
-  std::vector<Revocation> serials = file.list();
-  std::erase_if(
-      serials, [&](const Revocation& one) { return one.serial.empty() || !one.IsOf(institution); });
-  return serials;
 }
 
 }  // namespace
@@ -165,17 +140,7 @@ std::vector<Unconfirmed> FindUnconfirmed(const Revocations& file, const std::str
     for (const auto& [reason, found] : by_reason) {
       const auto& [obstacle, revocations] = found;
       Unconfirmed one{{member}, revocations, reason, obstacle.why};
-      if (obstacle.needs_command) {
-        one.commands = CommandsToRevoke(
-            KnowsOnlySerials(peer) ? RevokedSerialsOf(file, institution) : revocations, institution,
-            KnowsIssuers(peer));
-        const auto has_issuer = [](const Revocation& it) { return !it.issuer.empty(); };
-        if (!KnowsIssuers(peer) && !KnowsOnlySerials(peer) &&
-            std::ranges::any_of(revocations, has_issuer)) {
-          one.why = Msg("{}. The command covers all CAs of {}, also those of its other sites",
-                        {obstacle.why, institution});
-        }
-      }
+      if (obstacle.needs_command) one.commands = CommandsToRevoke(revocations, institution);
       const auto same = std::ranges::find_if(all, [&one](const Unconfirmed& other) {
         return other.why == one.why && other.revocations == one.revocations;
       });

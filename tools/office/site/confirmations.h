@@ -18,7 +18,7 @@ namespace kembar::office {
 struct Unconfirmed {
   std::vector<std::string> members;
   std::vector<Revocation> revocations;
-  std::string reason;  // for programs, such as "old-version"
+  std::string reason;  // for programs, such as "not-connected"
   Msg why;
   std::vector<std::string> commands = {};  // to run at those members; none: the link will do it
 

@@ -61,7 +61,6 @@ void AddLogsOfNode(const client::NodeView& node, std::vector<HubLog>* logs) {
     if (!log.alarm) log.alarm = alarm;
   };
   for (const v1::Alarm& alarm : node.status.alarms()) {
-    if (const auto known = FromProto(alarm); known && IsNote(*known)) continue;  // an older node
     for (const std::string& log : alarm.only_logs()) give(log, alarm);
     // No log has this name. An alarm about an office must not hide one about the node itself.
     give(alarm.only_logs().empty() ? alarm.log() : "some logs", alarm);

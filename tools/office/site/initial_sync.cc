@@ -16,7 +16,6 @@
 #include "node/service/clock.h"
 #include "replicator/base/json.h"
 #include "replicator/health/conditions/conditions.h"
-#include "replicator/schema/released_phrases.h"
 #include "replicator/text/texts.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/json/json.h"
@@ -103,7 +102,7 @@ InitialSyncStatus ParseInitialSyncStatus(const std::string& metrics, const std::
       .files = count("kembar_agent_documents_files"),
       .new_files = count("kembar_agent_documents_recorded_total"),
       .new_bytes = count("kembar_agent_documents_bytes_sent_total")};
-  // While uploads never pause, some file always waits. An agent up to 0.7.0 lacks this metric.
+  // While uploads never pause, some file always waits.
   const auto age = values.find("kembar_agent_documents_recovery_point_age_seconds");
   if (age != values.end() && std::isfinite(age->second)) state.files_finished = true;
   for (const common::Json& alarm : ListedAlarms(alarms).value_or(common::Json::array())) {
@@ -126,9 +125,7 @@ Result<InitialSyncStatus> FetchInitialSyncStatus(const std::string& http) {
     return Status(Code::kUnavailable, Msg("{} does not respond as an agent", {http}));
   }
   ASSIGN_OR_RETURN(const std::string alarms, FetchPage(http, "/alarms"));
-  if (ListedAlarms(alarms)) return ParseInitialSyncStatus(metrics, alarms);
-  ASSIGN_OR_RETURN(const std::string health, FetchPage(http, "/healthz"));
-  return ParseInitialSyncStatus(metrics, AlarmsOfReleasedHealth(health));
+  return ParseInitialSyncStatus(metrics, alarms);
 }
 
 double ShareSynced(const InitialSyncSize& amount, const InitialSyncStatus& state) {

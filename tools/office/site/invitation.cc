@@ -135,12 +135,6 @@ std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std:
   return sites;
 }
 
-bool MayBeUndeclaredHub(const v1::Welcome& welcome) {
-  const bool known = welcome.kind() == v1::Welcome::KIND_REPLACEMENT ||
-                     welcome.kind() == v1::Welcome::KIND_KNOWN_SITE;
-  return known && !welcome.hub() && !welcome.no_hub();
-}
-
 Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered,
                     const JoinResult& joined) {
   const v1::LogStatus* const held = HeldLog(here, joined.log);

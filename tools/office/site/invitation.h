@@ -53,8 +53,6 @@ bool HasNoData(const v1::LogStatus& log);
 // The sites of the log, apart from this one and the newcomer.
 std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
                                       const std::string& newcomer);
-// An older hub with one office says that it is a hub only to a new office.
-bool MayBeUndeclaredHub(const v1::Welcome& welcome);
 // For a site that joins: the inviting site must not get rights on a log that it has nothing to do
 // with.
 Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered,

@@ -63,12 +63,12 @@ bool Same(const std::string& a, const std::string& b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
-// Proves a part of the exchange that version 0.1.0 does not have.
+// Proves a candidacy or a welcome.
 std::string ProofOfMore(const std::string& key, const std::string& proof, const std::string& more) {
   return Proof(key, "more", proof, v1::Site(), more);
 }
 
-// An older host takes a question for a wrong code, and changes nothing. It would overlook a field.
+// A question and a binding request have different proofs.
 std::string ProofOfGuest(const std::string& key, const v1::JoinRequest& request, bool binding) {
   return Proof(key, binding ? "joins" : "asks", request.nonce(), request.site(), "");
 }
@@ -120,8 +120,7 @@ class Service final : public v1::Join::Service {
     response->mutable_site()->set_wall_us(WallUs());
     response->set_log(log);
     response->set_welcome(welcome.SerializeAsString());
-    // With a welcome, the first proof is another one. So nobody can take the welcome out, and
-    // version 0.1.0, which would not understand it, writes no configuration.
+    // With a welcome, the first proof is another one. So nobody can take the welcome out.
     const char* const who = response->welcome().empty() ? "waits" : "invites";
     response->set_proof(Proof(key_, who, request.nonce(), response->site(), log));
     response->set_welcome_proof(ProofOfMore(key_, response->proof(), response->welcome()));
@@ -237,13 +236,8 @@ Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, cl
 
 Result<JoinResult> JoinSite(const std::string& address, JoinGuest* guest) {
   const std::string key = KeyOf(guest->code);
-  const Result<JoinResult> offered = AskHost(address, key, *guest, /*binding=*/false);
-  // kDenied may come from an older host, which knows no question (see ProofOfGuest). A code that is
-  // really wrong fails again below.
-  if (offered.status().code() != Code::kDenied) {
-    RETURN_IF_ERROR(offered.status());
-    RETURN_IF_ERROR(guest->agree(*offered));
-  }
+  ASSIGN_OR_RETURN(const JoinResult offered, AskHost(address, key, *guest, /*binding=*/false));
+  RETURN_IF_ERROR(guest->agree(offered));
   Result<JoinResult> joined = AskHost(address, key, *guest, /*binding=*/true);
   const Code code = joined.status().code();
   // Only these three are clear refusals. After any other error, the host may have admitted this

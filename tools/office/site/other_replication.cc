@@ -33,12 +33,16 @@ Status CheckStandbys(postgres::Connection* connection) {
   ASSIGN_OR_RETURN(std::string names,
                    postgres::ShowSetting(connection, "synchronous_standby_names"));
   if (!std::ranges::contains(postgres::StandbyNames(names), "*")) return {};
+  ASSIGN_OR_RETURN(const std::vector<postgres::Slot> slots, postgres::ReadSlots(connection));
+  std::string agents = "0";
+  for (const postgres::Slot& slot : slots) {
+    if (slot.name.starts_with("kembar")) agents += ", " + std::to_string(slot.holder);
+  }
   ASSIGN_OR_RETURN(
       const postgres::Value connected,
       connection->QueryValue("SELECT string_agg(DISTINCT quote_ident(application_name), ', ') FROM "
-                             "pg_stat_replication WHERE pid NOT IN"
-                             " (SELECT active_pid FROM pg_replication_slots WHERE active AND "
-                             "slot_name LIKE 'kembar%')"));
+                             "pg_stat_replication WHERE pid NOT IN (" +
+                             agents + ")"));
   const Msg cause =
       Msg("synchronous_standby_names is {}, so the agent could take the place of a synchronous "
           "standby; nothing was changed",

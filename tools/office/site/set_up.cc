@@ -120,16 +120,6 @@ Status DraftAndMeet(const SiteSetup& site, SiteDraft* draft, Meeting* meeting,
   return {};
 }
 
-// Scripts for releases up to 0.7.0 expect the operator's file under the name of the installer.
-Status LinkInstallersFile(const std::string& dir) {
-  const char* const user = std::getenv("SUDO_USER");
-  const std::string name = user == nullptr ? "admin" : user;
-  if (!IsPlainName(name, kIdentityPartBytesMax)) return {};
-  const std::string link = dir + "/person-" + name + ".pem";
-  if (::symlink("person-operator.pem", link.c_str()) == 0) return SyncParentDirectory(link);
-  return errno == EEXIST ? Status() : SystemError(Msg("cannot use {}", {link}));
-}
-
 Status InstallSite(const SiteSetup& site, const SiteDraft& draft, const Meeting& meeting,
                    client::Audience* audience) {
   RETURN_IF_ERROR(WriteConfiguration(site, meeting.self, meeting.joined.site, draft.path()));
@@ -146,9 +136,7 @@ Status InstallSite(const SiteSetup& site, const SiteDraft& draft, const Meeting&
     audience->Note(RevocationsLeftOut(third.authority()));
   }
   RETURN_IF_ERROR(changes.Write());
-  RETURN_IF_ERROR(draft.Install(site, audience));
-  if (const Status linked = LinkInstallersFile(site.dir); !linked.ok()) audience->Warn(linked);
-  return {};
+  return draft.Install(site, audience);
 }
 
 // Tries again until the node has started.
@@ -197,8 +185,7 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SiteSetup* site, v1::Sit
   site->log = joined.log;
   site->replaces = joined.welcome.kind() == v1::Welcome::KIND_REPLACEMENT;
   site->hub = site->hub || joined.welcome.guest_is_hub();
-  site->joins_hub =
-      MayBeUndeclaredHub(joined.welcome) ? site->is_hub(other->name()) : joined.welcome.hub();
+  site->joins_hub = joined.welcome.hub();
   const bool leads = site->join.empty() ? !site->hub && !site->alone
                                         : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
   if (leads) FindUsualSources(&site->recorded);

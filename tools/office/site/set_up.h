@@ -18,8 +18,6 @@ struct SiteSetup : NewSite {
   std::string allowed;    // another site may bring a second CA of this institution
   bool replaces = false;  // the other site has said that this server takes the place of an old one
   bool alone = false;     // no other site and no log: both were lost, and the log comes from a copy
-  // Decides about an inviting site that has not said whether it is a hub.
-  std::function<bool(const std::string& name)> is_hub;
 };
 
 // Prepares the keys apart, meets the `other` site, installs the files when both have agreed, and

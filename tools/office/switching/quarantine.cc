@@ -171,11 +171,6 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
     request.set_item(name.second);
     auto latest = client::Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
                                handle.timeout(), Msg("read item {}", {name.second}));
-    if (latest.ok() && !latest->judged()) {
-      Status corrected =
-          client::CorrectOlderItem(node, handle.log(), handle.deadline(), latest->mutable_item());
-      if (!corrected.ok()) latest = std::move(corrected);
-    }
     if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
     const std::pair source(newest.record->source(), newest.diverged_at);
     if (!sources.contains(source)) {

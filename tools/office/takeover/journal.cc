@@ -174,10 +174,7 @@ Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journa
                 {"sql", part.object.sql},    {"reason", part.reason},
                 {"sqlstate", part.sqlstate}, {"not_valid", part.not_valid}};
       });
-  // Earlier releases need these two.
-  const auto first = std::ranges::find(journal.refused, false, &restore::RefusedPart::not_valid);
-  json["left_out"] = first == journal.refused.end() ? "" : first->What() + ": " + first->reason;
-  json["finished"] = journal.progress.phase == TakeoverPhase::kFinished;
+  json["left_out"] = "";  // 0.9.0 reads no journal without this key
   return WriteFile(JournalPath(config_dir), common::Dump(json) + "\n");
 }
 

@@ -426,8 +426,7 @@ Status TakeoverSteps::WriteAgent() {
                      preflight_->server->LogInAgent(journal_->database, before.dsn));
     if (!login.remark.empty()) Remark(login.remark);
     agent.sources.push_back({database->source(), login.dsn,
-                             mapping::Mapping::FromStored(database->captured.mapping),
-                             std::move(keys)});
+                             TextOfMapping(database->captured.mapping), std::move(keys)});
   }
   if (const restore::FilesCopy& files = preflight_->plan.files; !journal_->dir.empty()) {
     agent.sources.push_back(

@@ -39,7 +39,6 @@ Result<std::string> PackageOfStatement(const client::LogHandle& handle, const st
                                        bool by_any_row) {
   ASSIGN_OR_RETURN(const client::NodeView* const view,
                    handle.at().empty() ? handle.BestNode() : handle.Site(handle.at()));
-  if (!view->status.has_release()) return std::string();  // 0.1.0 writes no statement
   auto request = client::RequestFor<v1::StatementRequest>(handle.log());
   request.set_package(typed);
   std::string facts;

@@ -58,22 +58,12 @@ Result<std::vector<RecordOfHistory>> ReadPackageHistory(const client::LogHandle&
   request.set_whole(true);
   std::vector<RecordOfHistory> history;
   std::set<uint64_t> rewrites;
-  bool whole = false;
-  // A node of 0.2.0 names no record as ignored, and gives all of them here.
   const auto add = [&](const v1::PackageHistoryResponse& answer) {
-    whole = whole || answer.whole();
     rewrites.insert(answer.rewrites().begin(), answer.rewrites().end());
-    for (const v1::Record& record : answer.records()) {
-      history.push_back({.record = record, .ignored = !client::IsCountedItem(record)});
-    }
+    for (const v1::Record& record : answer.records()) history.push_back({.record = record});
     return true;
   };
   Status read = client::ReadStream(node->tender, &v1::Tender::Stub::PackageHistory, request, add);
-  if (read.ok() && !whole) {
-    handle.audience()->Note(
-        Msg("warning: this site runs an older version. Its history of a package lacks the files "
-            "that only rows lead to."));
-  }
   for (RecordOfHistory& one : history) one.rewrite = rewrites.contains(one.record.index());
   if (ignored.contains(package) && (read.ok() || read.code() == Code::kNotFound)) {
     read = AddIgnoredToHistory(node.get(), handle.log(), std::move(ignored[package]), &history);
@@ -93,12 +83,10 @@ Result<std::set<uint64_t>> ReadRewrites(client::NodeStubs* node, const std::stri
   std::set<uint64_t> rewrites;
   const auto add = [&rewrites](const v1::PackageHistoryResponse& answer) {
     rewrites.insert(answer.rewrites().begin(), answer.rewrites().end());
-    return answer.records().empty();
+    return true;
   };
-  const Status read =
-      client::ReadStream(node->tender, &v1::Tender::Stub::PackageHistory, request, add);
-  // An older node reads all records instead, and fails at a damaged one.
-  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+  RETURN_IF_ERROR(
+      client::ReadStream(node->tender, &v1::Tender::Stub::PackageHistory, request, add));
   return rewrites;
 }
 

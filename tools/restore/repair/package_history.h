@@ -25,7 +25,7 @@ Result<std::vector<RecordOfHistory>> ReadPackageHistory(const client::LogHandle&
                                                         const std::string& typed,
                                                         const v1::AsOf& as_of);
 
-// The indices of its rewrites. A node of 0.3.0 names none.
+// The indices of its rewrites.
 Result<std::set<uint64_t>> ReadRewrites(client::NodeStubs* node, const std::string& log,
                                         const std::string& package, const v1::AsOf& as_of);
 

@@ -48,7 +48,7 @@ class DiskFillsTest(ReleaseCase):
         self.expect_advice_about_room("disk-full")
 
     def expect_advice_about_room(self, alarm):
-        wait_for(alarm, lambda: {alarm, "log-stopped"} <= {one["id"] for one in self.cluster.status()["alarms"]})
+        wait_for(alarm, lambda: alarm in {one["id"] for one in self.cluster.status()["alarms"]})
         self.assertNotRegex(str(self.cluster.status()["alarms"]), "contradict|accept-loss")
 
     def type(self, pattern, *more, **values):

@@ -117,7 +117,7 @@ class DocumentsAuditTest(DocumentsCase):
         self.assertEqual((found["differing"], found["troubles"]), (1, [trouble]))
         wait_for("the next audit to be equal", lambda: self.audits()[-1]["equal"])
         self.assertEqual(agent.documents("audit_repaired_total"), 1)
-        wait_for("the doubt", lambda: "paket/1/a.pdf" in agent.get("/healthz")[1])
+        wait_for("the doubt", lambda: "paket/1/a.pdf" in str(self.cluster.status()["alarms"]))
         recorded = [r for r in self.cluster.records()
                     if r["item"].startswith("document/") and int(r["index"]) > index]
         self.assertEqual([r["package"] for r in recorded], ["paket/1"], "recorded anew, and nothing else")

@@ -104,7 +104,8 @@ class ForeignFilesTest(ForeignFilesCase):
         self.rewrite("stopped")
         os.chown(os.path.join(self.uploads, "a-same"), 1, 1)
         agent.start()
-        wait_for("the doubt", lambda: "stopped" in agent.get("/healthz")[1] and len(self.sizes("stopped")) == 2)
+        wait_for("the doubt",
+                 lambda: "stopped" in str(self.cluster.status()["alarms"]) and len(self.sizes("stopped")) == 2)
         compared = self.compare_documents(self.cluster, "--dir", self.uploads).json()
         self.assertEqual(compared["documents"]["differing"], 1, "a restore would bring the trusted version")
         os.utime(os.path.join(self.uploads, "stopped"))  # a person accepts the new content

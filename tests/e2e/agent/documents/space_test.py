@@ -42,7 +42,8 @@ class SpaceTest(DocumentsCase):
         self.assertRegex(cluster.try_ctl("status").out, rf"\s{re.escape(line)}\s")
         agent.terminate()
         agent.start()
-        wait_for("the new process to know of it", lambda: line in agent.get("/healthz")[1])
+        wait_for("the new process to know of it", lambda: "keep changing" in agent.get("/healthz")[1])
+        self.assertNotIn("cadangan", agent.get("/healthz")[1])
 
         space = cluster.ctl_json("space", "--at", "jambi")
         self.assertEqual([(one["kind"], one["name"], one["bytes"] // MIB) for one in space["largest"][:5]],

@@ -31,8 +31,8 @@ class Audit(CaptureTest):
         began = float(server.sql(DATABASE, "SELECT extract(epoch FROM now()); INSERT INTO t VALUES (3, 3)"))
         wait_metric(agent, "kembar_agent_committed_timestamp_seconds", lambda time: began <= time < began + 600)
         self.assertGreater(agent.metric("kembar_agent_batches_total"), batches)
-        for name in ("kembar_agent_unmapped_rows", "kembar_agent_unmapped_rows_total"):
-            self.assertEqual(agent.labelled(name, source="postgres/epns", table="public.t"), 1)
+        self.assertEqual(agent.labelled("kembar_agent_unmapped_rows_total",
+                                        source="postgres/epns", table="public.t"), 1)
 
     def test_audit_without_repair(self):
         mapping = self.path("paket.toml", '[[package]]\ntable = "public.paket"\nprefix = "paket/"\n')

@@ -87,7 +87,9 @@ class Lost(CaptureTest):
 
         agent.terminate()
         self.play(server)
+        server.stop()
         server.reset_wal()
+        server.start()
         agent.start()
         self.check_equal(cluster, server, agent, "its WAL was reset or deleted")
 

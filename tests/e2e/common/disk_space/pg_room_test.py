@@ -44,7 +44,7 @@ class RoomTest(CaptureTest):
                          r"the database needs .* and the uploads need .* for PostgreSQL's WAL.*\n +that disk lacks")
         agent.start()
         self.wait_captured(agent)
-        wait_for("the alarm", lambda: any(alarm["id"] == "capture-blocked" and "is not begun" in alarm["text"]
+        wait_for("the alarm", lambda: any(alarm["id"] == "capture-blocked" and "has not started" in alarm["text"]
                                           for alarm in self.cluster.status()["alarms"]))
         self.assertEqual(agent.metric("kembar_agent_documents_bytes_sent_total"), 0)
         agent.terminate()

@@ -86,7 +86,7 @@ class NodeMistakes(ClusterTest):
     def test_what_is_not_toml(self):
         for content, cause in (("a." * 400_000 + "a=1", "odd.toml:1: nested deeper"),
                                ("[node]\nname = “tebo”", "odd.toml:2: not TOML: it has curly"),
-                               ("[node]\n".encode("utf-16"), "UTF-16"),
+                               ("[node]\n".encode("utf-16"), "not UTF-8"),
                                ('# “.”\n[node]\nnam = "“' + "." * 99 + '"', "unknown key")):
             done = run(program("kembard"), "--config", self.path("odd.toml", content), "--print-config")
             self.assert_one_line_error(done, cause, code=1)

@@ -8,7 +8,7 @@ import sys
 from unittest import mock
 
 from archive_case import Archive, start_from_copy
-from cluster import SOURCE, main, program, run, wait_for
+from cluster import SOURCE, main, wait_for
 from content_releases import DUMP, SHORT_WAIT, stores
 from documents_case import read
 from reader_case import read_export
@@ -16,7 +16,6 @@ from release_case import ReleaseCase
 from waits import wait_safe
 
 sys.path.insert(0, os.path.join(SOURCE, "tests", "formats"))
-from releases import programs_of, using  # noqa: E402
 
 HUB = '[[caller]]\nwho = "spiffe://jambi.go.id/person/siti"\nmay = ["status", "read", "report"]\n'
 
@@ -134,35 +133,6 @@ class Guards(ReleaseCase):
         self.assertEqual((told["order"], told["proven"], told["done"]), (order, True, True))
         self.assertEqual([re.search(r"\w+\.go\.id", one["person"])[0] for one in told["signed_by"]],
                          ["jambi.go.id", "tebo.go.id"])
-
-    def test_with_a_member_of_an_earlier_release_the_feature_waits(self):
-        cluster = self.make_cluster("tebo", "jambi")
-        cluster["tebo"].write_config([("jambi", cluster["jambi"].address)], node=SHORT_WAIT)
-        cluster.start("tebo")
-        with using(programs_of("8300af15")):
-            cluster.start("jambi")
-        cluster.create_log("tebo")
-        self.fill(cluster)
-        self.remove()
-        self.assert_one_line_error(self.releases.try_run("order", "--path", DUMP, "--reason", "x"), "jambi")
-        self.assert_one_line_error(self.releases.try_run("sign", "0" * 16, "--at", "jambi"), "earlier version")
-        self.assertEqual(self.releases.run("list"), [])
-        archive = Archive(self.path("etc"), f'directory = "{self.folder}/etc"\n').make_key()
-        archive.run(cluster, "--at", "jambi")
-        self.write("paket/2/salinan.sql", self.dump)
-        self.identical(cluster)
-        cluster.wait_level()
-        self.assertLess(archive.run(cluster, "--at", "jambi")["bytes"], 100_000)
-        self.remove("paket/2/salinan.sql")
-        self.assertEqual(cluster["jambi"].terminate(), 0)
-        cluster.configure(node=SHORT_WAIT)
-        cluster.start("jambi")
-        wait_for("the feature", lambda: all(one["on"] for one in cluster.status()["features"]))
-        archive.run(cluster)
-        order = self.releases.order()["id"]
-        self.releases.sign_at_both(order)
-        archive.run(cluster)
-        self.releases.wait_released(order)
 
 
 class Copies(ReleaseCase):
@@ -288,23 +258,6 @@ class Copies(ReleaseCase):
         self.then = second
         self.assert_released_in_the_past(order)
         self.assertEqual(read(os.path.join(self.restore_documents(self.cluster, name="now")[0], DUMP)), b"living")
-
-    def test_an_earlier_release_still_reads_the_proof_and_the_export(self):
-        old, copy = programs_of("8300af15"), self.path("copy")
-        self.cluster.ctl("export", "--to", self.path("before"))
-        self.cluster.append("baru", "isi")
-        with using(old):
-            self.cluster.ctl("export", "--to", self.path("before"))
-        self.assertIn("Everything was read again", self.cluster.ctl("export", "--to", self.path("before")).out)
-        self.releases.carry_out()
-        proof = self.proofs.prove("paket/1")
-        self.cluster.ctl("export", "--to", copy)
-        empty = self.make_cluster("tebo", "jambi")["tebo"]
-        with using(old):
-            checked = run(program("kembarctl"), "verify-proof", proof, "--keys", self.path("keys.txt"))
-            restored = run(program("kembard"), "--config", empty.config_path, "--restore", copy)
-        self.assertEqual(checked.code, 0, str(checked))
-        self.assertIn("3 parts of documents of log tebo; everything else was restored", restored.err)
 
 
 if __name__ == "__main__":

@@ -111,7 +111,7 @@ class CommitteeTest(ClusterTest):
         self.append("paket/2", "row/public.satker/2", {}, "--unit", "RSUD")
         self.add("siti", "--unit", "Dinas PUPR")
         self.cluster.ctl("account", "add", "kepala", "--all", "--password-file",
-                         self.path("notepad", (PASSWORD + " \r\n").encode("utf-16")))
+                         self.path("notepad", (PASSWORD + " \r\n").encode("utf-8-sig")))
         self.cluster.ctl("page", "set", "--office", "LPSE Kabupaten Tebo")
         siti, head = self.visit(self.jambi, "siti"), self.visit(self.jambi, "kepala")
         for words in ("Obat Rahasia", "2" * 64):

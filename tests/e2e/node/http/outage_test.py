@@ -9,7 +9,7 @@ import time
 from cluster import main, wait_for
 from local_office import Office
 from office_applications import Bids
-from page_case import Visitor, add_page
+from page_case import committee_of
 from pg_case import DATABASE, PgTest
 from waits import wait_mirrored
 
@@ -31,6 +31,7 @@ class OutageTest(PgTest):
         super().setUp()
         self.office = Office(self, Bids())
         self.cluster = self.office.cluster
+        self.committee = committee_of(self.cluster)
         self.office.start_split_agents()
         wait_mirrored(self.cluster)
 
@@ -38,16 +39,15 @@ class OutageTest(PgTest):
         return self.cluster.try_ctl("--output", "json", "report", "--at", site).json()["statement"]
 
     def text(self, site, path):
-        return re.sub("<[^>]*>", " ", self.cluster[site].get(path + "lang=en")[1])
+        """The state needs no login."""
+        page = self.cluster[site].get("/?lang=en")[1] if path == "/?" else self.committee(site, path + "lang=en")
+        return re.sub("<[^>]*>", " ", page)
 
     def wait_undisturbed(self):
         wait_for("Safe", lambda: all("Undisturbed since" in self.text(node.name, "/?") for node in self.cluster), 90)
 
     def test_a_stop_of_the_mirror(self):
-        tebo, jambi = self.cluster
-        add_page(tebo)
-        committee = Visitor(tebo)
-        committee.log_in("agus", self.cluster.ctl_json("account", "add", "agus", "--all")["password"])
+        jambi = self.cluster["jambi"]
         self.wait_undisturbed()
         before = time.time()
         self.assertEqual(jambi.terminate(), 0)
@@ -55,7 +55,7 @@ class OutageTest(PgTest):
         time.sleep(KEPT_S + 2)
         during = self.stated("tebo")
         self.assertEqual((during["cause"], during["end"]), ("mirror-silent", None))
-        red_box = re.search(r'(?s)class="verdict bad.*?</section>', committee.ask("/?lang=en")[1])[0]
+        red_box = re.search(r'(?s)class="verdict bad.*?</section>', self.committee("tebo", "/?lang=en"))[0]
         self.assertRegex(red_box, "(?s)The mirror site Jambi is not responding.*Data up to [^<]*" +
                          clock(during["safe_until"]))
 
@@ -69,8 +69,10 @@ class OutageTest(PgTest):
             self.assertTrue(before - 3 < seconds(stated["start"]) < stopped < returned < seconds(stated["end"]), stated)
             self.assertLess(seconds(stated["safe_until"]), stopped)
             start, end = clock(stated["start"]), clock(stated["end"])
-            self.assertRegex(self.text(site, "/?"), f"(?s)Undisturbed since [^.]*{end}.*"
-                                                    f"Network between the sites last trouble from [^;]*?{start}")
+            # The first reports after the return may be late too, and that counts as a short disturbance.
+            soon = "|".join(time.strftime(":%M:%S", time.gmtime(seconds(stated["end"]) + late)) for late in range(15))
+            self.assertRegex(self.text(site, "/?"), f"(?s)Undisturbed since [^.]*({soon}).*"
+                             f"Network between the sites last trouble from [^;]*?{start} .*? to [^ ]*{end}")
             report = self.text(site, "/report?")
             self.assertRegex(report, f"The mirror site Jambi did not respond from [^.]*{start}")
             self.assertNotIn("could not confirm", report)

@@ -3,18 +3,14 @@
 # Tier: long
 """A package has one history: with each version of its files, and without Kembar's own rewrites as changes."""
 import hashlib
-import os
-import sys
 
-from cluster import SOURCE, main, wait_for
+from cluster import main, wait_for
 from documents_case import read
 from local_office import Office
 from office_applications import BID_RULES, Bids
+from page_case import committee_of
 from pg_case import DATABASE, PgTest
 from waits import wait_mirrored, wait_no_difference
-
-sys.path.append(os.path.join(SOURCE, "tests", "formats"))
-from releases import COMMITS, programs_of, using  # noqa: E402
 
 
 class History(PgTest):
@@ -29,6 +25,7 @@ class History(PgTest):
         office = Office(self, Bids())
         tebo = office.tebo
         cluster = self.cluster = office.cluster
+        page = committee_of(cluster)
         office.start_split_agents()
         wait_mirrored(cluster)
         before = self.stated("paket/2")["last_change"]
@@ -37,11 +34,11 @@ class History(PgTest):
         stated, digest = self.stated("paket/2"), hashlib.sha256(b"bid 2").hexdigest()
         self.assertGreater(stated["last_change"], before)
         self.assertEqual([(one["sha256"], one["fate"]) for one in stated["earlier_versions"]], [(digest, "replaced")])
-        self.assertIn(digest, cluster["tebo"].get("/package?package=paket/2")[1])
+        self.assertIn(digest, page("tebo", "/package?package=paket/2"))
         said = cluster.ctl("restore", "package", "paket/2", "--dsn", tebo.server.dsn(DATABASE), "--dir", tebo.dir).out
         office.type_all(line for line in said.splitlines() if line.startswith("  kembarctl restore documents"))
         self.assertEqual(read(f"{tebo.dir}/2.doc"), b"bid 2")
-        self.assertNotIn("2.doc", cluster["tebo"].get("/package?package=paket/2")[1])
+        self.assertNotIn("2.doc", page("tebo", "/package?package=paket/2"))
 
         # The slot is lost, so a migration and a real change come in one copy.
         untouched, changed = (self.stated(name)["last_change"] for name in ("paket/4", "paket/1"))
@@ -68,21 +65,11 @@ class History(PgTest):
         self.assertEqual(self.stated("lelang/4")["last_change"], untouched)
         self.assertEqual(cluster.ctl_json("package", "list", "--state", "deleted"), [])
         self.assertNotIn("was deleted", cluster.ctl("report", "paket/4").out)
-        self.assertNotIn("Deleted", cluster["tebo"].get("/?lang=en")[1])
+        self.assertNotIn("Deleted", page("tebo", "/?lang=en"))
 
-        # A program of 0.3.0 gets only states that it knows, and the lists that it has always got.
-        def listed():
-            return {one["package"]: one["state"] for one in cluster.ctl_json("package", "list")}
-
-        new = listed()
-        self.assertEqual((new["paket/6"], new.get("paket/4")), ("regrouped", None), "only the first has a file left")
-        regrouped = [one["package"] for one in cluster.ctl_json("package", "list", "--state", "regrouped")]
-        with using(programs_of(COMMITS["0.3.0"])):
-            old = cluster.ctl_json("package", "show", "paket/4")
-            self.assertEqual((old["state"], old.keys() - shown.keys()), ("deleted", set()))
-            self.assertEqual([one["package"] for one in cluster.ctl_json("package", "list", "--state", "deleted")],
-                             regrouped)
-            self.assertEqual(listed(), new | {"paket/6": "deleted"})
+        listed = {one["package"]: one["state"] for one in cluster.ctl_json("package", "list")}
+        self.assertEqual((listed["paket/6"], listed.get("paket/4")), ("regrouped", None),
+                         "only the first has a file left")
 
 
 if __name__ == "__main__":

@@ -49,12 +49,11 @@ class Quota(ClusterTest):
         # The node refuses at once, and raises the alarm when it next measures its room.
         wait_for("the alarm", lambda: cluster["jambi"].labelled("kembar_alarm", id="no-room"))
         alarms = {alarm["id"] for alarm in cluster.status()["alarms"]}
-        self.assertLessEqual({"quota-full", "no-room", "log-stopped"}, alarms)
-        self.assertEqual(cluster["jambi"].labelled("kembar_alarm", id="log-stopped"), 1)
+        self.assertLessEqual({"quota-full", "no-room"}, alarms)
+        self.assertNotIn("log-stopped", alarms)
         page = cluster["jambi"].get("/?lang=en")[1]
-        for told, term in ((cluster.try_ctl("status").out, r"disk\s+space"), (page, r"disk\s+space"),
-                           (cluster.try_ctl("check").out, "room")):  # programs read that line
-            self.assertRegex(told, rf"no\s+{term}\s+for")
+        for told in (cluster.try_ctl("status").out, page, cluster.try_ctl("check").out):
+            self.assertRegex(told, r"no\s+disk\s+space\s+for")
             self.assertNotRegex(told, r"takes\s+no\s+more\s+data")
         wait_for("the primary's alarm", lambda: cluster["tebo"].labelled("kembar_alarm", id="peer-trouble"))
 

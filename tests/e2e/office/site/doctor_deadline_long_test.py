@@ -110,7 +110,7 @@ class DoctorDeadline(DocumentsCase):
             while True:
                 shown += os.read(screen, 4096)
         self.assertRegex(shown.decode(), f"waiting for kembard at {cluster['jambi'].address}")
-        self.assertIn(f"{cluster['jambi'].address} does not answer", done.stdout)
+        self.assertIn(f"{cluster['jambi'].address} is not responding", done.stdout)
         self.assertNotIn("has not finished", done.stdout, "no check waits for that site after another")
 
 

@@ -3,28 +3,21 @@
 # Tier: long
 """The guide's procedures for ending access, as printed, on installed servers. Afterwards each remaining site refuses
 every old key, the office is Safe, and its old proof still verifies."""
-import os
-import pathlib
 import re
 import shlex
-import shutil
-import sys
 import time
 import unittest
 
-from cluster import SOURCE, main, wait_for
+from cluster import main, wait_for
 from machine import CODE
-from printed import RUNBOOK, printed, text_of
+from printed import RUNBOOK, printed
 from slips_offices import ADDRESS, APPLICATION, POSTGRES, UPLOADS, offices_of_test
 from waits import wait_safe_after
 
-sys.path.append(os.path.join(SOURCE, "tests", "formats"))
-from releases import programs_of  # noqa: E402
 
 LEAVE_A_HUB = "docs/more/sites.md#An office joins a hub, or leaves it"
 REISSUE = printed(RUNBOOK, "kembar-certificates renew --revoke-old *", replace={"/DISK": "/mnt/disk/offline-tebo"})
 REVOKE_BUDI = printed(RUNBOOK, "kembar-certificates revoke *", NAME="budi")
-UPGRADE = "ln -sf /mnt/bin/* /usr/bin; systemctl restart kembard"
 
 
 def command_in(said):
@@ -69,19 +62,6 @@ class EndAccessTest(unittest.TestCase):
             self.bed.do_without_notifier(server.name, "tebo")
         self.wait_server_safe(self.tebo)
         self.tebo.type("kembarctl prove --package paket/1 --to old.proof; kembarctl checkpoint --keys >keys.txt")
-
-    def use_0_7_0(self, *servers):
-        self.use_release("6ac8d3f8", *servers)
-
-    def use_release(self, commit, *servers):
-        old = pathlib.Path(programs_of(commit))
-        (self.bed.mnt / "old").mkdir()
-        for name in ("kembard", "kembarctl", "kembar-agent", "kembar-certificates"):
-            shutil.copy(old / name, self.bed.mnt / "old")
-        for part in old.glob("../share/kembar/*.sh"):
-            shutil.copy(part, self.bed.mnt / "old")
-        for server in servers:
-            server.type("ln -sf /mnt/old/* /usr/bin")
 
     def add_mirror(self, spare=None):
         spare = spare or self.bed.add_server("spare")
@@ -177,48 +157,6 @@ class EndAccessTest(unittest.TestCase):
         self.assert_refused(self.keys_of("jambi"), tebo)
         self.assert_office_is_well(tebo)
 
-    def test_a_person_with_root_leaves_while_the_mirror_has_0_8_0(self):
-        tebo, jambi = self.tebo, self.jambi
-        self.use_release("e57fb526", jambi)
-        self.install()
-        said = agree(tebo, REISSUE)
-        for text in (said, agree(tebo, "kembarctl access"), agree(tebo, "kembarctl doctor")):
-            self.assertIn("Jambi may still accept", text)
-        self.assert_accepted(self.keys_of("tebo"), jambi)
-        agree(jambi, command_in(said))
-        self.assert_refused(self.keys_of("tebo"), tebo, jambi)
-        self.assert_office_is_well(tebo)
-        jambi.type(UPGRADE)
-        wait_for("the confirmation", lambda: not tebo.ask("access")["unconfirmed"])
-
-    def test_the_installer_leaves_while_the_mirror_has_0_7_0(self):
-        tebo, jambi = self.tebo, self.jambi
-        self.use_0_7_0(tebo, jambi)
-        self.install()
-        tebo.type(f"{UPGRADE}; systemctl restart kembar-agent; cmp {{old-tebo,/etc/kembar}}/person-agus.pem")
-        self.assertIn("--revoke-old", tebo.begin("kembar-certificates revoke person/agus --yes").end()[1])
-        # 0.7.0 refuses only serial numbers, and Tebo does not know Budi's. So no command would help there.
-        said = agree(tebo, REVOKE_BUDI)
-        self.assertRegex(said, "(?s)Jambi may still accept.*upgrade it")
-        self.assertNotIn("run there", said)
-        commands = re.findall(r"(?m)^ +(echo 'revoked .*)", agree(tebo, REISSUE))
-        self.assert_accepted(self.keys_of("tebo"), jambi)
-        jambi.type("cp /etc/kembar/authorities.pem before.pem; " + "; ".join(commands).replace("sudo ", ""))
-        self.assert_refused(self.keys_of("tebo"), tebo, jambi)
-
-        # The upgrade notes have another way, which must work by itself.
-        jambi.type("cat before.pem >/etc/kembar/authorities.pem")
-        wait_for("the old keys to work again", lambda: all(self.gets_in(jambi, key) for key in self.keys_of("tebo")))
-        lines = tebo.type(re.search(r"`(grep .*authorities.pem)`", text_of("docs/more/upgrade.md"))[1])
-        jambi.type(f"printf '\\n%s\\n' {shlex.quote(lines)} >>/etc/kembar/authorities.pem")
-        self.assert_refused(self.keys_of("tebo"), tebo, jambi)
-        self.assertIn("person-operator.pem", tebo.type("cat /etc/kembar/kembarctl.toml"))
-        self.assertIn("person-agus.pem was not renewed", tebo.type("kembar-certificates renew offline-tebo"))
-        self.assert_office_is_well(tebo)
-        self.assert_accepted(["budi.pem"], jambi)  # Tebo does not know its serial number
-        jambi.type(UPGRADE)
-        self.assert_refused(["budi.pem"], tebo, jambi)
-
     def replace_jambi(self):
         self.jambi.type("systemctl stop kembard; rm -r /etc/kembar/* /var/lib/kembar/*")
         missed = 'kembar_log_peer_connected{log="tebo",peer="jambi"} 0'
@@ -244,33 +182,6 @@ class EndAccessTest(unittest.TestCase):
         self.assert_refused(self.keys_of("jambi"), tebo)
         self.replace_jambi()
         self.assert_refused(self.keys_of("jambi"), tebo, jambi)
-        self.assert_office_is_well(tebo)
-
-    def test_a_server_is_stolen_and_an_institution_leaves_while_a_mirror_has_0_7_0(self):
-        tebo, jambi, spare = self.tebo, self.jambi, self.bed.add_server("spare")
-        self.use_0_7_0(spare)
-        self.install()
-        self.add_mirror(spare)
-        keys = self.keys_of("jambi")
-        self.replace_jambi()
-        said = self.distrust_stolen(tebo, "jambi.go.id", unused=True)
-        without_option = command_in(said).replace("--stolen", "--yes")
-        self.assertIn("only CA", spare.begin(without_option).end()[1])
-        self.assert_accepted(keys, spare)
-        self.join(spare, "invite jambi", jambi)
-        spare.type(without_option)
-        self.assert_refused(keys, tebo, jambi, spare)
-        self.assert_office_is_well(tebo)
-
-        jambi.type("rm -r old-jambi; cp -a /etc/kembar old-jambi")
-        said = agree(tebo, command_in(agree(tebo, printed(RUNBOOK, "kembarctl member remove *"), "jambi")))
-        self.assertFalse(spare.works(command_in(said) + " --yes"))
-        self.assert_accepted(keys, spare)
-        spare.type(UPGRADE)
-        agree(spare, command_in(said))
-        for server in (tebo, spare):
-            self.forget_peer(server, "jambi")
-        self.assert_refused(keys, tebo, spare)
         self.assert_office_is_well(tebo)
 
     def test_the_server_of_spse_is_stolen(self):

@@ -5,16 +5,10 @@
 import os
 import pathlib
 import shutil
-import sys
 
-from cluster import SOURCE, main, program, run
+from cluster import main, program, run
 from init_case import CODE, InitCase
 from new_server_case import NewServerCase
-
-sys.path.append(os.path.join(SOURCE, "tests", "formats"))
-from releases import programs_of, using  # noqa: E402
-
-ONE_EXCHANGE = "5430a72f"  # a release whose `init --join` does not ask first
 
 
 def settings(*servers):
@@ -75,23 +69,6 @@ class NamesakeTest(NewServerCase, SlipCase):
         authority = self.new.read("unfinished-init/authority.pem")
         self.join(self.hub, self.new)
         self.assertEqual(self.new.read("authority.pem"), authority)
-
-    def test_an_older_release_at_either_side(self):
-        older, bungo = programs_of(ONE_EXCHANGE), self.server("bungo")
-        # A hub of that release does not have this key.
-        pathlib.Path(self.hub.config_path).write_text(self.hub.read("kembard.toml").replace('hub_for = ["*"]\n', ""))
-        with using(older):
-            first, words = self.invite(self.hub, "tebo")
-        commands = [first, self.begin(self.old, *words, *self.old.own)]
-        self.old.boot()
-        second, words = self.invite(self.hub, "bungo")
-        with using(older):
-            commands += [second, self.begin(bungo, *words, *bungo.own)]
-        bungo.boot()
-        for command in commands:
-            self.finish(command)
-        for office in (self.old, bungo):
-            office.sees(office.name, office.name, "hub")
 
 
 class SecondInitTest(SlipCase):

@@ -11,6 +11,7 @@ import re
 from cluster import main, wait_for
 from documents_case import read
 from office_links import proxied_link
+from page_case import committee_of
 from pg_case import DATABASE, PgTest
 from spse_office import open_spse_office
 
@@ -28,6 +29,7 @@ class FireDuringRush(PgTest):
         self.office = open_spse_office(self, proxied_link(self, FAST_BYTES_PER_S, dialer="tebo", usual_times=True))
         self.cluster, self.tebo, self.jambi = self.office.cluster, self.office.tebo, self.office.jambi
         self.link, self.spse = self.office.link.proxy, self.office.application.spse
+        self.committee = committee_of(self.cluster)
 
     def rush(self):
         """Three large bids, each followed by small ones for other tenders. Returns all bids, and the large ones."""
@@ -63,16 +65,18 @@ class FireDuringRush(PgTest):
         return [bid for bid in bids if bid.file.path in listed and not (
             os.path.exists(path := f"{self.jambi.dir}/{bid.file.path}") and read(path) == bid.file.content)]
 
-    def page(self):
-        return html.unescape(re.sub(r"(?s)<style.*?</style>|<[^>]*>", " ", self.cluster["jambi"].get("/?lang=en")[1]))
+    def page(self, login=True):
+        page = self.committee("jambi", "/?lang=en") if login else self.cluster["jambi"].get("/?lang=en")[1]
+        return html.unescape(re.sub(r"(?s)<style.*?</style>|<[^>]*>", " ", page))
 
-    def named_in(self, text, bids):
+    def named_in(self, text, bids, with_files):
         """The codes of those bids' tenders that the text names with code, title, work unit and file, in its order."""
         codes = "|".join(str(tender.code) for tender in self.spse.tenders)
         entries = re.split(rf"\b(?=(?:{codes})\b)", flat(text))
         return list(dict.fromkeys(
             bid.tender.code for entry in entries for bid in bids if entry.startswith(str(bid.tender.code)) and
-            all(part in entry for part in (bid.tender.title, bid.tender.unit, bid.file.name))))
+            all(part in entry for part in (bid.tender.title, bid.tender.unit)) and
+            (bid.file.name in entry) == with_files))
 
     def test_each_view_names_the_tenders_that_lack_a_file(self):
         bids, large = self.rush()
@@ -86,13 +90,17 @@ class FireDuringRush(PgTest):
                  "status afterwards": self.cluster.try_ctl("status").out, "the page afterwards": self.page(),
                  "the outage report": self.cluster.try_ctl("report").out}
         self.assertEqual(self.unreadable(bids), large)
-        wait_for("the page's step for the lost files", lambda: "files that were lost in the takeover" in self.page())
+        wait_for("the page's step for the lost files",
+                 lambda: "files that were lost in the takeover" in self.page(login=False))
+        public = flat(self.page(login=False))
+        self.assertRegex(public, r"SPSE has moved to Jambi.*\b3 tenders\b")
+        self.assertEqual([bid for bid in large if bid.tender.title in public or bid.file.name in public], [])
 
         by_deadline = [bid.tender.code for bid in sorted(large, key=lambda bid: bid.tender.deadline)]
         self.assertEqual(len({bid.tender.deadline for bid in large}), len(large), "the order must not be ambiguous")
         for view, text in views.items():
             with self.subTest(view):
-                self.assertEqual(self.named_in(text, bids), by_deadline, text)
+                self.assertEqual(self.named_in(text, bids, with_files="page" not in view), by_deadline, text)
                 self.assertRegex(flat(text), r"\b3 tenders\b")
 
 

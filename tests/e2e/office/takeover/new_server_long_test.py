@@ -8,15 +8,11 @@ import re
 import shlex
 import shutil
 import subprocess
-import sys
 
-from cluster import SOURCE, free_port, main, program, run, wait_for
+from cluster import free_port, main, program, run, wait_for
 from init_case import CODE, join_new_server
 from new_server_case import NewServerCase
 from proxy import Proxy
-
-sys.path.append(os.path.join(SOURCE, "tests", "formats"))
-from releases import COMMITS, programs_of, using  # noqa: E402
 
 
 class GuardsTest(NewServerCase):
@@ -205,31 +201,8 @@ class ScriptTest(NewServerCase):
 
 class RightsTest(NewServerCase):
     def setUp(self):
-        self.released = programs_of(COMMITS["0.3.0"])
-        with using(self.released):
-            super().setUp()
-            self.open_office()
-
-    def test_a_hub_that_has_joined_its_office_twice_before_its_upgrade(self):
-        with using(self.released):
-            self.join(self.hub, self.old)
-        os.rename(f"{self.hub.folder}/notify.draft.toml", f"{self.hub.folder}/notify.toml")
-        self.hub.stop()
-        self.hub.start()
-        self.lose_node()
-        join_new_server(self.hub, self.new)
-        self.assertNotIn("administer", self.new.read("access.toml"))
-
-    def test_a_hub_that_is_not_upgraded(self):
-        self.lose_node()
-        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
-        for stdin, of_mirror in ((self.terminal("hub\n\n"), False), (subprocess.DEVNULL, True)):
-            new = self.server("tebo")
-            with using(self.released):
-                waiting, words = self.invite(self.hub, "tebo")
-            said = self.finish(self.begin(new, *words, *new.own, stdin=stdin))
-            self.finish(waiting)
-            self.assertEqual(("administer" in new.read("access.toml"), "If it is a hub" in said), (of_mirror,) * 2)
+        super().setUp()
+        self.open_office()
 
     def test_a_hub_that_a_third_site_invites(self):
         jambi = self.server("jambi")

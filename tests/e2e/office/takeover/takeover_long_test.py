@@ -105,7 +105,7 @@ class OldOfficeTest(TakeoverCase):
         tebo.server.sql(DATABASE, "CREATE INDEX mirip ON paket USING gin (nama gin_trgm_ops)")
         wait_for("the index to be recorded", lambda: b"mirip" in tebo.agent.tail.update().latest["schema/post-data"])
         wait_recorded(tebo)
-        self.assertIn("on the way home", " ".join(self.take_over(jambi, "--dry-run").json()["warnings"]))
+        self.assertIn("during a failback", " ".join(self.take_over(jambi, "--dry-run").json()["warnings"]))
         rights = tebo.sums()[1]
         self.lose(tebo)
         self.take_over(jambi, "--without", "tebo")

@@ -80,9 +80,10 @@ class RushTest(PgTest):
         self.assertEqual(self.cluster.ctl_json("report")["statement"]["recovery"], account)
         safe, rows = (rf"[^.]*{account[key][13:19]}[^.]*" for key in ("safe_until", "rows_until"))
         listed = r"(?<!least )1 tender lack(s|ed) files\..*paket/1 +Jembatan \(?PUPR.*besar\.rhs"
-        for text in (takeover, self.cluster.ctl("status").out, self.visit("kepala")):
+        for text, named in ((takeover, listed), (self.cluster.ctl("status").out, listed),
+                            (self.visit("kepala"), f"(?:{LISTED_WITHOUT_NAME})")):
             self.assertRegex(" ".join(text.split()), (
-                rf"up to{safe}and the database up to{rows}\..* after{rows}may be missing\..*{listed}"
+                rf"up to{safe}and the database up to{rows}\..* after{rows}may be missing\..*{named}"
                 rf".*Not proven after{safe}replaced files"))
             self.assertNotRegex(text, "kecil|is not in Jambi|send again what")
         report = " ".join(self.cluster.ctl("report").out.split())
@@ -95,6 +96,7 @@ class RushTest(PgTest):
             self.assertNotIn("besar.rhs", self.visit("pupr", path))
             self.assertRegex(self.visit("rsud", path), "No tender lack(s|ed) a file. Only the work units")
             self.assertNotRegex(self.visit("rsud", path), "paket/1|Jembatan|PUPR|besar.rhs")
+        self.assertNotIn("besar.rhs", self.visit("kepala"))
         self.assertIn("1 tender kekurangan file", self.visit("kepala", "/?lang=id"))
         self.assertNotIn("besar.rhs", self.cluster.try_ctl("check").out)
 

@@ -9,6 +9,7 @@ from cluster import main
 from interfaces import assert_keys_kept
 from local_office import Office
 from office_applications import Bids
+from page_case import committee_of
 from pg_case import DATABASE, PgTest
 from shortfalls import lose_during_job
 
@@ -19,6 +20,7 @@ class ShortfallTest(PgTest):
         self.bids = Bids()
         self.office = Office(self, self.bids)
         self.cluster, self.tebo, self.jambi = self.office.cluster, self.office.tebo, self.office.jambi
+        self.committee = committee_of(self.cluster)
 
     def test_rows_have_passed_their_files(self):
         commands = lose_during_job(self.office, rows_ahead=True, warm=False)
@@ -43,12 +45,12 @@ class ShortfallTest(PgTest):
 
     def assert_committee_is_told(self):
         def page(query):
-            return self.cluster["jambi"].get(query)[1]
+            return self.committee("jambi", query)
 
         until = self.office.take_over(self.jambi, "--without", "tebo").json()["safe_until"]
         minute = datetime.datetime.fromisoformat(until).strftime(":%M:%S")
         first = re.sub("(?s)<section class=next>.*?</section>", "", page("/?lang=en"))  # without the staff's steps
-        self.assertRegex(first, f"(?s)SPSE has moved to Jambi.*accepted after [^<]*{minute}.*5 packages are incomplete")
+        self.assertRegex(first, f"(?s)SPSE has moved to Jambi.*got after [^<]*{minute}.*5 packages are incomplete")
         self.assertNotRegex(first, "runs in Jambi(?! if )", "nobody has started SPSE")
         self.assertNotIn("The line is down", first)
         whole = page("/package?package=paket/5&lang=en")

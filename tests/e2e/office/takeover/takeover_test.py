@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import subprocess
+import tomllib
 
 from cluster import main, program, wait_for
 from documents_case import read
@@ -87,7 +88,8 @@ class TakeoverTest(TakeoverCase):
         written = read(jambi.agent.config_path).decode()
         for kept in ('exclude = ["public.temp_*"]', "settle_ms = 200", "user='kembar'"):
             self.assertIn(kept, written)
-        self.assertEqual(read(f"{jambi.config_dir}/spse-mapping.toml"), read(self.path("mapping.toml")))
+        self.assertEqual(tomllib.loads(read(f"{jambi.config_dir}/spse-mapping.toml").decode()),
+                         tomllib.loads(read(self.path("mapping.toml")).decode()))
 
         self.assertIn("does not move them", self.cluster.try_ctl(
             "--yes", *[self.path("lain") if word == jambi.dir else word for word in self.words(jambi)]).err)

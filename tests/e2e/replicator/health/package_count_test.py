@@ -24,7 +24,7 @@ class PackageCountTest(DocumentsCase):
         wait_for("the small files", lambda: [one["state"] for one in cluster.packages()] == ["unproven"] * PACKAGES)
         agent.kill9()
         cluster.accept_lack()
-        self.assertIn("first copy is not finished", cluster.ctl_json("package", "show", "paket/1")["caveat"])
+        self.assertIn("initial sync is not finished", cluster.ctl_json("package", "show", "paket/1")["caveat"])
         self.assertIn("initial sync is not finished", cluster["jambi"].get("/package?package=paket/1&lang=en")[1])
         wait_for("the count", lambda: (cluster.node_status("tebo")["packages"] or {}).get("unproven") == PACKAGES)
 

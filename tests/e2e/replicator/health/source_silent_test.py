@@ -62,6 +62,7 @@ class SourceSilentTest(DocumentsCase):
         config = pathlib.Path(agent.config_path)
         config.write_text(config.read_text().replace("[agent]", '[agent]\nlog_level = "debug"'))
         agent.reload()
+        cluster.accept_lack()
         wait_for("a moment", lambda: cluster.status()["safe_until"])
         self.write("paket/1/a.pdf", self.content(100))  # so the next report is due soon
         self.identical(cluster)

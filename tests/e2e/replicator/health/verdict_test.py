@@ -72,9 +72,9 @@ class DocumentsVerdict(DocumentsCase):
         cluster = self.start_cluster("tebo", "jambi")
         self.write("paket/1/a.pdf", b"isi")
         agent = self.start_agent(cluster)
-        wait_for("a moment", lambda: moment(cluster))
-        self.assertEqual(cluster.ctl_json("--yes", "acknowledge", "tebo")["acknowledged"], [])
         self.assert_lacks(cluster, "no-database", "but no database")
+        self.assertEqual(cluster.ctl_json("--yes", "acknowledge", "tebo")["acknowledged"], [])
+        self.assertEqual(moment(cluster), 0)
         cluster.accept_lack(at="tebo")
         self.assertEqual([one["nodes"] for one in cluster.status()["alarms"]], [["jambi"]])
         cluster.accept_lack(at="jambi")
@@ -123,6 +123,7 @@ class DatabaseVerdict(CaptureTest):
         cluster = self.start_cluster("tebo", "jambi")
         self.start_agent(cluster, server, mapping="", canary_every_s=1, schema_check_every_s=3600,
                          retained_wal_warn='"8MiB"')
+        cluster.accept_lack("no-documents")
         wait_for("a moment", lambda: moment(cluster), 60)
         server.sql(DATABASE, "BEGIN; INSERT INTO paket VALUES (9); PREPARE TRANSACTION 'lama'")  # it delays the copy
         server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY); INSERT INTO baru VALUES (1)")

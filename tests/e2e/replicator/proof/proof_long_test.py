@@ -6,7 +6,6 @@ and after a failover. And what `prove` does with a damaged log, with one institu
 import base64
 import os
 import ssl
-import sys
 
 import raw_grpc
 from chaos_rpc import Fields, data, fields, number
@@ -15,8 +14,6 @@ from documents_case import read
 from proof_case import ProofCase
 from rot_case import RotCase, flip_where
 
-sys.path.append(os.path.join(SOURCE, "tests", "formats"))
-from releases import programs_of, using  # noqa: E402
 
 GO, GO_PACKAGES = "/usr/lib/go/bin/go", "/usr/share/gocode"
 
@@ -171,19 +168,6 @@ class NoProofTest(ProofCase, RotCase):
 
         wait_for("both sites to sign", cosigned)
         self.assert_one_line_error(self.proofs.try_prove("test/1", "--timeout", "3"), "another institution")
-
-    def test_old_nodes_prove_nothing_until_they_are_upgraded(self):
-        with using(programs_of("b027521b")):
-            self.cluster = self.start_cluster("tebo", "jambi")
-            self.assertEqual(self.cluster.append("harga", "900").code, 0)
-        self.assert_one_line_error(self.proofs.try_prove("test/1"), "tebo is too old", "upgrade")
-        for node, words in zip(self.cluster, ("two institutions have not signed", None)):
-            self.assertEqual(node.terminate(), 0)
-            node.start()
-            self.cluster.wait_level()
-            if words:
-                self.assert_one_line_error(self.proofs.try_prove("test/1", "--timeout", "3"), words)
-        self.assertTrue(self.proofs.has(self.proofs.prove("test/1"), b"900"))
 
 
 if __name__ == "__main__":

@@ -79,7 +79,7 @@ class ProofTest(ProofCase):
 
     def check_refusals(self, proof):
         whole = read(proof)
-        for mailed in (whole + b"\n", whole[:-1], whole.replace(b"\n", b"\r\n"), whole.decode().encode("utf-16")):
+        for mailed in (whole + b"\n", whole[:-1], whole.replace(b"\n", b"\r\n"), whole.decode().encode("utf-8-sig")):
             self.assertEqual(self.proofs.verified(self.path("mailed", mailed)), self.proofs.verified(proof))
         last = whole.rindex(b"record ")
         for altered in (whole[:last] + whole[whole.index(b"\n", last) + 1:], whole + b"x y\n", whole[:-3],

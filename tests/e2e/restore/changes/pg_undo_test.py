@@ -130,7 +130,8 @@ class Undo(UndoCase):
             self.addCleanup(command.kill)
             self.read_until(command, "The tables are in use")
             for _ in range(20):  # each would fail if it had to queue behind the repair
-                self.sql("SET lock_timeout = '3s'; UPDATE tawar SET harga = harga WHERE paket = 3; SELECT pg_sleep(0.1)")
+                self.sql("SET lock_timeout = '3s';"
+                         "UPDATE tawar SET harga = harga WHERE paket = 3; SELECT pg_sleep(0.1)")
             self.assertIsNone(command.poll())
             ask(other, "ROLLBACK")
             said = command.communicate()[0]

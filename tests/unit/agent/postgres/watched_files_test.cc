@@ -173,7 +173,7 @@ document_column = [{table = "s.paket", column = "letak"}]
   const std::string text = rules + std::string(mapping::kDoubtsAboutFiles);
   const std::string stored = mapping::Mapping::Parse(text, "m")->stored();
   EXPECT_EQ(mapping::Mapping::Parse(stored, "m")->stored(), stored);
-  for (const std::string& one : {text, mapping::Mapping::FromStored(stored), rules}) {
+  for (const std::string& one : {text, TextOfMapping(stored), rules}) {
     mapping_ = *mapping::Mapping::Parse(one, "m");
     Put("mapping/postgres/db", mapping_.stored());
     Write("isi", {{"letak", "b"}});
@@ -228,17 +228,6 @@ TEST_F(WatchedPackage, AnEmptyFileIsAFlawOnlyIfItHadAContent) {
     for (const char* path : {"pesan/1/a", "ab", "c"}) Upload(path, content);
     EXPECT_EQ(Now().missing_documents, missing);
   }
-}
-
-TEST_F(WatchedPackage, AnEarlierReleaseReadsAllButTheNewRules) {
-  std::string stored = mapping_.stored();
-  EXPECT_EQ(mapping::Mapping::Parse(stored, "m")->stored(), stored);
-  while (stored.find(kRuleOf04) != std::string::npos)
-    stored.replace(stored.find(kRuleOf04), kRuleOf04.size(), "# ");
-  const mapping::Mapping rest = *mapping::Mapping::Parse(stored, "m");
-  EXPECT_EQ(rest.attachments().tables().size(), 2U);
-  EXPECT_EQ(rest.attachments().columns().size(), 2U);
-  EXPECT_TRUE(rest.members().at(2).watch);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <atomic>
 
 #include "node/connection/connection.h"
+#include "proto/wire/release.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/common/client/cluster.h"
 
@@ -101,6 +102,7 @@ class FreezableSite final : public v1::Admin::Service {
                       v1::StatusResponse* response) override {
     frozen_.wait(true);
     response->set_node(name_);
+    ToProto(ThisRelease(), response->mutable_release());
     *response->add_logs() = log_;
     return grpc::Status::OK;
   }

@@ -11,6 +11,7 @@
 
 #include "node/connection/connection.h"
 #include "node/service/fd.h"
+#include "proto/wire/release.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/follower.h"
@@ -70,6 +71,7 @@ class Hub final : public v1::Admin::Service {
   grpc::Status Status(grpc::ServerContext*, const v1::StatusRequest* request,
                       v1::StatusResponse* response) override {
     response->set_node("hub");
+    ToProto(ThisRelease(), response->mutable_release());
     for (const char* log : {"bungo", "tebo"}) {
       if (request->log().empty() || request->log() == log) response->add_logs()->set_log(log);
     }
@@ -128,6 +130,7 @@ class SwitchedNode {
                         v1::StatusResponse* response) override {
       ++asked;
       response->set_node(name);
+      ToProto(ThisRelease(), response->mutable_release());
       response->add_logs()->set_log("lpse");
       response->mutable_logs(0)->set_role(role);
       return grpc::Status::OK;

@@ -24,6 +24,7 @@
 #include "kembar/v1/log.grpc.pb.h"
 #include "kembar/v1/tender.grpc.pb.h"
 #include "node/connection/connection.h"
+#include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/digest.h"
 
@@ -136,6 +137,7 @@ class FakeNode : public v1::Admin::Service,
   grpc::Status Status(grpc::ServerContext*, const v1::StatusRequest*,
                       v1::StatusResponse* response) override {
     response->set_node("tebo");
+    ToProto(ThisRelease(), response->mutable_release());
     response->set_address(address_);
     v1::LogStatus* log = response->add_logs();
     log->set_log("tebo");

@@ -2,6 +2,7 @@
 // attachment_rules_test.cc — [[files]], [[linked]] and [[attachment]], and the values they name.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sstream>
 
 #include "tools/common/mapping/mapping.h"
 
@@ -134,13 +135,13 @@ TEST(AttachmentRules, MistakesAreNamed) {
               HasSubstr("s.blob has no column \"m\""));
 }
 
-TEST(StoredMapping, HidesNewRulesFromTheFirstReleases) {
-  EXPECT_EQ(Mapping::Parse(kOnePackage, "m")->stored(), kOnePackage);
+TEST(StoredMapping, HasOneFormForTheSameRules) {
+  EXPECT_EQ(Mapping::Parse(kOnePackage, "m")->stored(),
+            Mapping::Parse("# a note\n" + std::string(kOnePackage), "m")->stored());
   const std::string text = std::string(kOnePackage) + kFilesRule + "base = '''\n/é \"\\'''\n" +
                            kAttachmentRule + "optional = true\n";
   const std::string stored = Mapping::Parse(text, "m")->stored();
-  EXPECT_OK(ConfigFile::Parse(stored, "m", {"[[package]]"})) << stored;
-  for (const std::string& again : {stored, Mapping::FromStored(stored)}) {
+  for (const std::string& again : {stored, TextOfMapping(stored)}) {
     const Result<Mapping> read = Mapping::Parse(again, "m");
     ASSERT_OK(read);
     EXPECT_EQ(read->stored(), stored);
@@ -149,13 +150,19 @@ TEST(StoredMapping, HidesNewRulesFromTheFirstReleases) {
   }
 }
 
-TEST(StoredMapping, HidesHashesInPathsFromAllEarlierReleases) {
+// Otherwise an upgraded agent would copy its whole database again.
+TEST(StoredMapping, TheFormOfEarlierReleasesGivesTheSameRules) {
   const std::string files = "[[files]]\ntable = 's.blob'\nnumber = 'no'\npath = '{no:md5}'\n";
-  const std::string stored = Mapping::Parse(kOnePackage + files + kAttachmentRule, "m")->stored();
-  EXPECT_EQ(stored.find("\n#+ "), std::string::npos) << stored;
-  EXPECT_OK(ConfigFile::Parse(stored, "m", {"[[package]]"})) << stored;
-  EXPECT_EQ(Mapping::Parse(stored, "m")->attachments().columns().size(), 1U);
-  EXPECT_EQ(AssignmentOfMapping(stored), Assignment::kByRows);
+  const std::string today = Mapping::Parse(kOnePackage + files + kAttachmentRule, "m")->stored();
+  for (const std::string prefix : {"#+ ", "#* ", "#[0.4] "}) {
+    std::string old =
+        "# The lines that begin with #+ are rules, too. Kembar 0.1 does not know them.\n";
+    std::istringstream lines(today);
+    for (std::string line; std::getline(lines, line);)
+      old += (line.empty() ? "" : prefix + line) + "\n";
+    EXPECT_EQ(Mapping::Parse(old, "m")->stored(), today);
+    EXPECT_EQ(AssignmentOfMapping(old), Assignment::kByRows);
+  }
 }
 
 TEST(StoredMapping, TellsHowDocumentsAreAssigned) {

@@ -304,12 +304,8 @@ TEST(PackageIndex, TheFirstRuleThatHoldsPlacesARowAlsoOfAnHeir) {
   EXPECT_TRUE(place("Rekanan", "7", {}).attachments.attachment.numbers.empty());
 }
 
-TEST(Mapping, KeepsConditionsFromEarlierReleases) {
+TEST(Mapping, StoresItsConditions) {
   const Mapping mapping = *Mapping::Parse(kOwnersMapping, "m");
-  for (const char* key : {"where", "is", "name", "[[member]]", "[[attachment]]"}) {
-    for (const std::string mark : {"\n", "\n#+ "})
-      EXPECT_EQ(mapping.stored().find(mark + key), std::string::npos) << key;
-  }
   const Mapping again = *Mapping::Parse(mapping.stored(), "m");
   EXPECT_TRUE(again.LeadsAlike(mapping, {"s", "berkas"}));
   EXPECT_EQ(again.stored(), mapping.stored());

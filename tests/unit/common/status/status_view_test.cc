@@ -9,7 +9,6 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/space/full_site.h"
 #include "tests/unit/common/node_views.h"
 #include "tools/kembarctl/status/status_text.h"
 
@@ -186,7 +185,7 @@ TEST(Check, AnUnreachableMirrorIsCriticalInMaxProtection) {
   LogOf(&nodes[1])->mutable_peers(0)->set_connected(false);
   const Verdict verdict = Judge(nodes);
   EXPECT_EQ(verdict.severity, Severity::kCritical);
-  EXPECT_THAT(verdict.line, HasSubstr("jambi does not answer"));
+  EXPECT_THAT(verdict.line, HasSubstr("jambi is not responding"));
 }
 
 TEST(Check, AMirrorThatOnlyThePrimaryHearsIsNotWell) {
@@ -220,20 +219,6 @@ TEST(Check, UnknownLagIsAWarning) {
   const Verdict verdict = Judge(nodes);
   EXPECT_EQ(verdict.severity, Severity::kWarning);
   EXPECT_THAT(verdict.line, HasSubstr("'lag_seconds_jambi'=U"));
-}
-
-TEST(Check, OnlyProgramsGetAFullSiteTwice) {
-  for (const Alarm& full : {Alarm{Condition::kQuotaFull, {"2"}, "lpse"},
-                            Alarm{Condition::kNoSpace, {"jambi", "nearly full"}, "lpse"}}) {
-    const std::vector<Alarm> reported = AlarmsForPrograms({full});
-    std::vector<client::NodeView> nodes = Both();
-    for (const Alarm& alarm : reported) RaiseAt(&nodes[0], alarm);
-    EXPECT_EQ(MakeLogView(nodes, "lpse").alarms.size(), 1u);
-    EXPECT_EQ(StatusJson(MakeLogView(nodes, "lpse"))["alarms"][1]["id"], "log-stopped");
-    RaiseAt(&nodes[0], {Condition::kLogStopped, {"record 7 differs"}, "lpse"});
-    RaiseAt(&nodes[1], reported.back());  // an older node says only this
-    EXPECT_EQ(MakeLogView(nodes, "lpse").alarms.size(), 3u);
-  }
 }
 
 TEST(Check, NodesWithTheSameAlarmShareALine) {

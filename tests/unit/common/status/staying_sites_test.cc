@@ -33,7 +33,7 @@ TEST(StayingSites, OnlyAProvenCopyHasNoLack) {
   site.status.clear_logs();
   EXPECT_THAT(lack(), HasSubstr("does not hold"));
   site = Silent("jambi");
-  EXPECT_EQ(lack(), "Jambi does not answer");
+  EXPECT_EQ(lack(), "Jambi is not responding");
 }
 
 }  // namespace

@@ -21,8 +21,8 @@ TEST(Mailed, AProofGetsBackItsBytes) {
   for (const std::string& mailed :
        {written, "\uFEFF" + written + "\n\n", "\n" + written.substr(0, written.size() - 1),
         std::string("kembar-proof/v1\r\nrecord QQ== Qg== \r\n\r\n\u2014 tebo c2ln\r\n"),
-        std::string("kembar-proof/v1\rrecord QQ== Qg==\r\r\x97 tebo c2ln\r"),
-        MailedAsUtf16("kembar-proof/v1\r\r\nrecord QQ== Qg==\r\r\n? tebo c2ln")}) {
+        std::string("kembar-proof/v1\rrecord QQ== Qg==\r\r- tebo c2ln\r"),
+        std::string("kembar-proof/v1\r\r\nrecord QQ== Qg==\r\r\n? tebo c2ln")}) {
     EXPECT_EQ(*ProofAsWritten(mailed), written) << mailed;
   }
   EXPECT_EQ(*ProofAsWritten(" \n"), "");
@@ -31,7 +31,7 @@ TEST(Mailed, AProofGetsBackItsBytes) {
 TEST(Mailed, KeysAreReadAsTheyAreTypedFromALetter) {
   const std::string key = "tebo.go.id/tebo+f5170eac+AT0zjl4+0Z/YwA7cMcoJGdu8XsYV6oZ56gtpTu349VbM";
   for (const std::string& typed :
-       {"\uFEFF " + key + "\u00a0\r\n\r\n" + key, MailedAsUtf16("# Surat 7\r\n" + key + "\r\n"),
+       {"\uFEFF " + key + "\u00a0\r\n\r\n" + key, std::string("# Surat 7\r\n" + key + "\r\n"),
         std::string(
             "Tebo.go.id/tebo + F5170EAC + AT0z jl4+0Z/YwA7cMcoJ\nGdu8XsYV6oZ56gtpTu349VbM")}) {
     const auto keys = ReadTypedKeys(typed);
@@ -48,10 +48,18 @@ TEST(Mailed, KeysAreReadAsTheyAreTypedFromALetter) {
 TEST(Mailed, APasswordIsItsFirstLine) {
   for (const std::string& file :
        {std::string("\uFEFFkata sandi\r\nlain"), std::string("\n kata sandi \t\r"),
-        MailedAsUtf16("kata sandi\r\n")}) {
+        std::string("kata sandi\r\n")}) {
     EXPECT_EQ(*FirstTypedLine(file), "kata sandi");
   }
-  EXPECT_EQ(*FirstTypedLine("kopi  caf\xe9"), "kopi  café");
+}
+
+TEST(Mailed, OtherTextThanUtf8IsRefused) {
+  for (const std::string& bytes :
+       {MailedAsUtf16("a\n"), MailedAsUtf16("a\n").substr(2), std::string("caf\xe9")}) {
+    for (const Status& refused : {FirstTypedLine(bytes).status(), ProofAsWritten(bytes).status(),
+                                  ReadTypedKeys(bytes).status()})
+      EXPECT_THAT(refused.ToString(), testing::HasSubstr("line 1 is not UTF-8"));
+  }
 }
 
 }  // namespace

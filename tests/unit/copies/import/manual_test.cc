@@ -150,8 +150,8 @@ TEST(Manual, RejectsNameTheColumn) {
   EXPECT_THAT(ReasonOf("t/1,J,U,5,PL,\"a\x01\",1,2019-08-05,,\n"), HasSubstr("\"vendor\""));
   EXPECT_THAT(ReasonOf("t/1,J\n"), HasSubstr("has 2 fields"));
   EXPECT_THAT(ReasonOf("t/1,\"J\"x,U,5,PL,CV,1,2019-08-05,,\n"), HasSubstr("\"title\": has text"));
-  EXPECT_THAT(ReasonOf("t/1,J\x96,é,5,PL,CV,1,2019-08-05,,\n"),
-              HasSubstr("\"title\": is not UTF-8"));
+  EXPECT_THAT(RefusalOf(kHeader + std::string("t/1,J\x96,é,5,PL,CV,1,2019-08-05,,\n")),
+              HasSubstr("line 2 is not UTF-8"));
   EXPECT_THAT(ReasonOf("t/1,J,U,5,PL,#REF!,1,2019-08-05,,\n"),
               HasSubstr("\"vendor\": \"#REF!\" is an error"));
   EXPECT_THAT(ReasonOf("t/1,J,U,5,PL,CV,\"2,02608E+15\",2019-08-05,,\n"),
@@ -225,7 +225,7 @@ TEST(Manual, RefusesWhatIsNoSuchFile) {
   EXPECT_THAT(RefusalOf(""), HasSubstr("is empty"));
   EXPECT_THAT(RefusalOf("\xff\xfe"
                         "a"),
-              HasSubstr("UTF-16"));
+              HasSubstr("not UTF-8"));
   EXPECT_THAT(RefusalOf("package;title\n"), HasSubstr("\"unit\" is missing"));
   EXPECT_THAT(RefusalOf("Daftar\n\npackage;titel\n"),
               HasSubstr("row 3: column \"title\" is missing"));
@@ -258,8 +258,7 @@ TEST(Manual, AnOrdinaryFileGivesTheSameContractsAsACleanOne) {
   const std::vector<std::string> ordinary = {
       "DAFTAR, 2026;;\nDinas A\n;;;\n" + clean,
       "sep=|\r\n" + Replaced(clean, ";", "|"),
-      Utf16(Replaced(clean, ";", "\t")),
-      Replaced(clean, "–", "\x96"),
+      Replaced(clean, ";", "\t"),
       Replaced(clean, "\n", "\r"),
       Replaced(clean, "\n", ";;\r\n"),
       Replaced(clean, ";\n", "\n"),
@@ -294,9 +293,9 @@ TEST(Manual, AnOrdinaryFileGivesTheSameContractsAsACleanOne) {
     }
   }
   EXPECT_EQ(Contracts(ordinary[0]).drafts[0].row, 5U) << "as the spreadsheet shows it";
-  EXPECT_EQ(Contracts(ordinary[8]).notes.at(0).reason.English(),
+  EXPECT_EQ(Contracts(ordinary[7]).notes.at(0).reason.English(),
             "these columns are not recorded: \"No\", \"Keterangan\"");
-  EXPECT_EQ(Contracts(ordinary[11]).notes.size(), 4U);
+  EXPECT_EQ(Contracts(ordinary[10]).notes.size(), 4U);
   EXPECT_TRUE(wanted.notes.empty());
 }
 

@@ -38,14 +38,4 @@ inline ImportFile Parsed(ImportFormat format, const std::string& bytes, const st
   return *std::move(file);
 }
 
-// As Excel's "Unicode Text". Only for characters up to U+FFFF.
-inline std::string Utf16(std::string_view text) {
-  std::string bytes = "\xff\xfe";
-  for (; !text.empty(); text.remove_prefix(FirstCharacter(text).bytes)) {
-    const char32_t code = FirstCharacter(text).code;
-    bytes += {static_cast<char>(code & 0xff), static_cast<char>(code >> 8)};
-  }
-  return bytes;
-}
-
 }  // namespace kembar::import

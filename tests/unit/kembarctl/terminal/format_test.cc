@@ -57,13 +57,13 @@ TEST(FormatNumbers, CountsAndBytes) {
 }
 
 TEST(Display, CountsColumnsNotBytes) {
-  EXPECT_EQ(ctl::DisplayWidth(""), 0U);
-  EXPECT_EQ(ctl::DisplayWidth("Rehab"), 5U);
-  EXPECT_EQ(ctl::DisplayWidth("é…"), 2U);
-  EXPECT_EQ(ctl::DisplayWidth("e\u0301"), 1U);
-  EXPECT_EQ(ctl::DisplayWidth("漢字"), 4U);
-  EXPECT_EQ(ctl::DisplayWidth("🚧"), 2U);
-  EXPECT_EQ(ctl::DisplayWidth("\xff\xc3"), 2U);
+  EXPECT_EQ(DisplayWidth(""), 0U);
+  EXPECT_EQ(DisplayWidth("Rehab"), 5U);
+  EXPECT_EQ(DisplayWidth("é…"), 2U);
+  EXPECT_EQ(DisplayWidth("e\u0301"), 1U);
+  EXPECT_EQ(DisplayWidth("漢字"), 4U);
+  EXPECT_EQ(DisplayWidth("🚧"), 2U);
+  EXPECT_EQ(DisplayWidth("\xff\xc3"), 2U);
 }
 
 TEST(Display, MakesTextHarmless) {
@@ -105,7 +105,7 @@ TEST(TableTest, WrapsTheWidestTextToTheTerminal) {
     const std::string fitted = Packages(width);
     for (size_t at = 0; at < fitted.size();) {
       size_t end = fitted.find('\n', at);
-      EXPECT_LE(ctl::DisplayWidth(fitted.substr(at, end - at)), width);
+      EXPECT_LE(DisplayWidth(fitted.substr(at, end - at)), width);
       at = end + 1;
     }
   }

@@ -9,7 +9,6 @@
 #include <numeric>
 
 #include "node/chunks/blob_store.h"
-#include "node/migrate/unpack.h"
 #include "node/service/clock.h"
 #include "replicator/base/time.h"
 #include "tests/unit/assert_ok.h"
@@ -389,35 +388,6 @@ TEST_F(BlobPacksTest, ManyLogsNeedNoDescriptors) {
   EXPECT_LE(descriptors(), before + 2);
 }
 
-TEST_F(BlobPacksTest, ChunksGoIntoBlobFilesAndBackIntoPacks) {
-  Fill(6);
-  Name({0, 1, 2, 3, 4});
-  store_.reset();
-  FlipInChunk(dir_, ChunkOf(5), 9);
-  EXPECT_THAT(migrate::Unpack(dir_).message(), ::testing::HasSubstr("is damaged"));
-  Open();  // a half of the way is a directory like any other
-  ASSERT_OK(Scrub());
-  Collect();
-  Settle();
-  store_.reset();
-  ASSERT_EQ(migrate::Unpack(dir_).ToString(), "ok");
-  Open();
-  EXPECT_EQ(Packs().size(), 0u);
-  FlipInChunk(dir_, ChunkOf(2), 9);
-  ASSERT_OK(Scrub());
-  EXPECT_EQ(Held(6), "hh-hh-");
-  ASSERT_OK(Put(2));
-  uint64_t moved = 0;
-  while (const uint64_t bytes = *store_->MoveOldChunks(kBytes)) moved += bytes;
-  EXPECT_EQ(moved, 4 * kBytes);
-  Open();
-  EXPECT_EQ(Held(6), "hhhhh-");
-  EXPECT_EQ(Copies(6), "111110");
-  for (const fs::path& file : FilesBelow(dir_, ".blob")) {
-    EXPECT_EQ(BytesOfFile(file).find(ChunkOf(0)), std::string::npos) << file;
-  }
-}
-
 TEST_F(BlobPacksTest, AReleaseKeepsWhatAnotherRecordOrAnUploadNeeds) {
   Fill(6);
   Name({0, 1, 2, 3, 4});
@@ -485,12 +455,9 @@ TEST_F(BlobPacksTest, AllPacksThatAReleaseEmptiesGoInOneTurn) {
   EXPECT_EQ(Packs().size(), 0u);
 }
 
-TEST_F(BlobPacksTest, AReleaseReachesBlobFilesAndTheEvidenceOfDamage) {
+TEST_F(BlobPacksTest, AReleaseReachesTheEvidenceOfDamage) {
   Fill(3);
   Name({0, 1, 2});
-  store_.reset();
-  ASSERT_EQ(migrate::Unpack(dir_).ToString(), "ok");
-  Open();
   FlipInChunk(dir_, ChunkOf(1), 9);
   ASSERT_EQ(Held(3), "h!h");
   Erase({0, 1});

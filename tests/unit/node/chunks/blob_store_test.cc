@@ -16,7 +16,6 @@
 #include <thread>
 
 #include "node/chunks/chunk_index.h"
-#include "node/migrate/unpack.h"
 #include "node/service/clock.h"
 #include "node/store/format.h"
 #include "node/store/rescue.h"
@@ -60,8 +59,8 @@ class BlobStoreTest : public ::testing::Test {
     return store.ok() ? *std::move(store) : nullptr;
   }
   std::string dir() const { return temp_.path() + "/blobs"; }
-  // A closed store with these chunks. `old`: they are in blob files, as in format 2.
-  std::vector<Digest> Fill(uint64_t first, uint64_t count, bool old = false) {
+  // A closed store with these chunks.
+  std::vector<Digest> Fill(uint64_t first, uint64_t count) {
     std::vector<Digest> digests;
     auto store = Open();
     for (uint64_t i = first; i < first + count; ++i) {
@@ -69,14 +68,11 @@ class BlobStoreTest : public ::testing::Test {
       digests.push_back(store->Put("log", std::vector<std::string_view>{chunk})->front());
     }
     store.reset();
-    WriteOut(old);
+    WriteOut();
     return digests;
   }
-  // Opening moves what the write-ahead log holds into tables and blob files.
-  void WriteOut(bool old) {
-    EXPECT_TRUE(!old || migrate::Unpack(dir()).ok());
-    Open().reset();
-  }
+  // Opening moves what the write-ahead log holds into tables.
+  void WriteOut() { Open().reset(); }
   std::vector<std::string> Files(const std::string& extension) {
     std::vector<std::string> files;
     for (const auto& entry : fs::recursive_directory_iterator(dir())) {
@@ -294,8 +290,6 @@ TEST_F(BlobStoreTest, NothingOfARemovedLogStaysOnTheDisk) {
       ASSERT_OK(store->Put("leaves", std::vector<std::string_view>{gone}));
     }
   }
-  WriteOut(/*old=*/true);  // now both logs are in the same blob file
-  ASSERT_THAT(Files(".blob"), ::testing::SizeIs(1));
   const auto left = [&] {
     uint64_t files = 0;
     for (const auto& entry : fs::recursive_directory_iterator(dir())) {
@@ -402,70 +396,6 @@ TEST_F(BlobStoreTest, AChunkThatComesWhileItIsReadIsNotTakenForDamaged) {
   reader.join();
 }
 
-TEST_F(BlobStoreTest, ATruncatedOrMissingBlobFileIsToldOfAndRepaired) {
-  for (const bool gone : {false, true}) {
-    SCOPED_TRACE(gone);
-    fs::remove_all(dir());
-    const std::vector<Digest> digests = Fill(gone ? 100 : 0, 4, /*old=*/true);
-    const std::string file = Files(".blob").back();
-    gone ? static_cast<void>(fs::remove(file)) : fs::resize_file(file, 500'000);
-    auto store = Open();
-    ASSERT_NE(store, nullptr);
-    EXPECT_FALSE(logged_.With(gone ? "is missing" : "has a wrong size").empty());
-    EXPECT_TRUE(store->doubtful());
-    EXPECT_EQ(store->CheckAll([] { return false; }).code(), Code::kCancelled);
-    EXPECT_TRUE(store->doubtful());
-    ASSERT_FINE(store->CheckAll([] { return true; }));
-    EXPECT_FALSE(store->doubtful());
-    // The two chunks before the cut are not lost.
-    const std::vector<Digest> missing = *store->Missing("log", digests);
-    EXPECT_EQ(missing.size(), gone ? 4u : 2u);
-    for (const Digest& digest : missing) EXPECT_NE(store->TakeDamage("log", digest), "");
-    store.reset();
-    store = Open();
-    EXPECT_EQ(store->Damaged().size(), missing.size());
-    for (uint64_t i = 0; i < 4; ++i) {
-      ASSERT_FINE(PutOne(*store, Noise(i + (gone ? 100 : 0), 200'000)).status());
-    }
-    for (const Digest& digest : digests) EXPECT_OK(store->Get("log", digest));
-    EXPECT_THAT(store->Damaged(), IsEmpty());
-    store.reset();
-    EXPECT_THAT(*Open()->Missing("log", digests), IsEmpty());
-  }
-}
-
-TEST_F(BlobStoreTest, AFlippedBitInASmallChunkDoesNotStopCompaction) {
-  const std::string small = Noise(7, 300);
-  ASSERT_FINE(PutOne(*Open(), small).status());
-  WriteOut(/*old=*/true);
-  ASSERT_EQ(Files(".blob").size(), 1u);
-  FlipIn(Files(".blob").back(), small);
-  for (uint64_t i = 0; i < 12; ++i) {  // every opening makes a table: enough for a compaction
-    auto store = Open();
-    ASSERT_NE(store, nullptr);
-    // Tables that overlap: others would be moved to the next level as they are.
-    for (uint64_t j = 0; j < 8; ++j) {
-      ASSERT_FINE(PutOne(*store, Noise(100 + 8 * i + j, 300)).status());
-    }
-    store.reset();
-    ASSERT_FINE(migrate::Unpack(dir()));
-  }
-  auto store = Open();
-  const auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  size_t tables = 12;
-  while (tables > 4 && std::chrono::steady_clock::now() < patience) {
-    ASSERT_FINE(store->Get("log", Sha256({Noise(100, 300)})).status());
-    tables = 0;
-    for (const auto& [name, file] : FilesOf(store->files().db())) {
-      if (file.is_table() && file.family == Family::kChunks) ++tables;
-    }
-  }
-  EXPECT_LE(tables, 4u);  // the compacted one, and three that came later
-  EXPECT_EQ(store->Get("log", Sha256({small})).status().code(), Code::kCorrupt);
-  ASSERT_FINE(PutOne(*store, small).status());
-  EXPECT_EQ(*store->Get("log", Sha256({small})), small);
-}
-
 TEST_F(BlobStoreTest, ADamagedWriteAheadLogIsRefused) {
   {
     auto store = Open();
@@ -488,24 +418,18 @@ TEST_F(BlobStoreTest, ADirectoryWithoutItsManifestIsRefused) {
   EXPECT_FALSE(status.hint().empty());
 }
 
-TEST_F(BlobStoreTest, AMissingTableRaisesDoubtsUnlessItSaysWhereTheChunksAre) {
-  std::vector<Digest> digests = Fill(0, 3, /*old=*/true);
+TEST_F(BlobStoreTest, AMissingTableRaisesDoubtsAndLosesNothing) {
+  std::vector<Digest> digests = Fill(0, 3);
   digests.push_back(Fill(3, 1).front());
-  size_t refused = 0;
   for (const std::string& table : Files(".sst")) {
     const TempDir copy;
     fs::copy(dir(), copy.path(), fs::copy_options::recursive);
     fs::remove(copy.path() / fs::path(table).filename());
     const auto store = BlobStore::Open(Options(copy.path()));
-    if (!store.ok()) {
-      EXPECT_EQ(store.status().code(), Code::kCorrupt) << store.status().ToString();
-      ++refused;
-      continue;
-    }
+    ASSERT_OK(store);
     EXPECT_TRUE((*store)->doubtful());
     for (const Digest& digest : digests) EXPECT_OK((*store)->Get("log", digest));
   }
-  EXPECT_EQ(refused, 1u);
 }
 
 // ---- Crashes ----

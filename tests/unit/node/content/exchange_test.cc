@@ -201,13 +201,13 @@ TEST_F(ExchangeTest, ACutLosesAtMostTheChunksUnderWay) {
     world_.Link("tebo", "jambi", true);
   }
   ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
-  EXPECT_LE(world_.piece_bytes, all + 5 * kChunkBytesMax);
+  EXPECT_LE(world_.piece_bytes,
+            all + 5 * (kChunkBytesMax + (1 << 20)));  // with the supply of the link
 }
 
-TEST_F(ExchangeTest, WithPacketsOnlyTheRestOfAChunkIsRequestedAfterACut) {
+TEST_F(ExchangeTest, OnlyTheRestOfAChunkIsRequestedAfterACut) {
   World::Node& tebo = world_.Add("tebo");
   World::Node& jambi = world_.Add("jambi");
-  world_.packets = true;
   world_.link_bytes_per_s = 125'000;
   const std::string chunk = Noise(1, kChunkBytesMax);
   tebo.held[Sha256({chunk})] = chunk;
@@ -225,7 +225,6 @@ TEST_F(ExchangeTest, WithPacketsOnlyTheRestOfAChunkIsRequestedAfterACut) {
 TEST_F(ExchangeTest, ChunksThatKeepArrivingDoNotHideOneThatWasDroppedHalfway) {
   World::Node& tebo = world_.Add("tebo");
   World::Node& jambi = world_.Add("jambi");
-  world_.packets = true;
   world_.link_bytes_per_s = 30'000;
   world_.Link("tebo", "jambi", true);
   const std::string chunk = Noise(1'000, kChunkBytesMax);
@@ -245,7 +244,6 @@ TEST_F(ExchangeTest, ChunksThatKeepArrivingDoNotHideOneThatWasDroppedHalfway) {
 TEST_F(ExchangeTest, TheLogsOfOnePeerTakeTurns) {
   World::Node& tebo = world_.Add("tebo");
   World::Node& jambi = world_.Add("jambi");
-  world_.packets = true;
   world_.link_bytes_per_s = 1e6;
   world_.Link("tebo", "jambi", true);
   world_.Do("tebo", Ensure{1, "large", Give("tebo", 80, kChunkBytesMax), {"jambi"}, 1});
@@ -258,7 +256,6 @@ TEST_F(ExchangeTest, TheLogsOfOnePeerTakeTurns) {
 TEST_F(ExchangeTest, AnUrgentChunkPassesABacklogInTheMiddleOfAChunk) {
   World::Node& tebo = world_.Add("tebo");
   World::Node& jambi = world_.Add("jambi");
-  world_.packets = true;
   world_.link_bytes_per_s = 125'000;
   world_.Link("tebo", "jambi", true);
   std::vector<Digest> large;
@@ -277,7 +274,7 @@ TEST_F(ExchangeTest, AnUrgentChunkPassesABacklogInTheMiddleOfAChunk) {
   EXPECT_LT(world_.piece_bytes, 41 * kChunkBytesMax) << "nothing has travelled twice";
 }
 
-TEST_F(ExchangeTest, ALostLastPieceIsSoonSentAgain) {
+TEST_F(ExchangeTest, ALostLastPieceIsAskedForAgain) {
   World::Node& tebo = world_.Add("tebo");
   world_.Add("jambi");
   world_.Link("tebo", "jambi", true);
@@ -290,7 +287,7 @@ TEST_F(ExchangeTest, ALostLastPieceIsSoonSentAgain) {
     return last && ++lost <= 2;
   };
   world_.Do("tebo", Ensure{1, "log", digests, {"jambi"}, 1});
-  EXPECT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }, 4'000'000));
+  EXPECT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
   EXPECT_EQ(lost, 3);
 }
 
@@ -301,9 +298,6 @@ TEST_F(ExchangeTest, LostRepeatedAndReorderedMessagesAndCutsAreBorne) {
     world_.lose_percent = static_cast<int>(seed % 7);
     world_.repeat_percent = static_cast<int>(seed % 5) * 3;
     world_.jitter_us = seed % 3 == 0 ? 3'000 : 0;
-    world_.packets = seed % 2 == 0;
-    // Where one piece is under way at a time, each one that gets lost costs a stall.
-    world_.options.window_min = size_t{16} << 10;
     World::Node& tebo = world_.Add("tebo");
     for (const char* name : {"jambi", "bungo"}) world_.Add(name);
     world_.Link("tebo", "jambi", true);
@@ -373,22 +367,6 @@ TEST_F(ExchangeTest, OffersAreLookedUpOneAtATimeAndNoMoreThanAMessageOfThemWaits
   EXPECT_EQ(exchange.Step(Received{"flood", Offer{"log", digests}}, 1).size(), 1u);
 }
 
-TEST_F(ExchangeTest, PiecesNumberedForALinkThatWasReplacedDoNotStopTheNewOne) {
-  world_.Add("jambi");
-  world_.Do("jambi", PeerUp{"tebo"});
-  uint64_t taken = 0;
-  world_.seen = [&](const Message& message) {
-    if (const auto* t = std::get_if<PieceAck>(&message)) taken = t->sent;
-  };
-  const Digest digest = Sha256({"x"});
-  world_.Do("jambi",
-            Received{"tebo", Piece{{"log", digest}, 0, 9'000, std::string(4'096, 'x'), 5'000'000}});
-  EXPECT_EQ(taken, 5'000'000u);
-  world_.Do("jambi",
-            Received{"tebo", Piece{{"log", digest}, 0, 9'000, std::string(4'096, 'x'), 4'096}});
-  EXPECT_EQ(taken, 4'096u);
-}
-
 TEST_F(ExchangeTest, AMirrorThatComesBackWithoutItsChunksDoesNotCount) {
   World::Node& tebo = world_.Add("tebo");
   World::Node& jambi = world_.Add("jambi");
@@ -426,69 +404,6 @@ TEST_F(ExchangeTest, UnknownPeersAndNonsenseChangeNothing) {
 }
 
 // ---- In the way of records ----
-
-TEST_F(ExchangeTest, OnASlowLinkLittleIsUnderWayAndTheLinkIsWellUsed) {
-  World::Node& tebo = world_.Add("tebo");
-  world_.Add("jambi");
-  world_.link_bytes_per_s = 2.5e6;  // 20 Mbit/s
-  world_.Link("tebo", "jambi", true);
-  const auto digests = Give("tebo", 40, kChunkBytesMax);
-  const int64_t begun = world_.now_us;
-  world_.Do("tebo", Ensure{1, "log", digests, {"jambi"}, 1});
-  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
-  const double seconds = static_cast<double>(world_.now_us - begun) / 1e6;
-  EXPECT_GT(static_cast<double>(world_.piece_bytes) / seconds, 0.8 * 2.5e6);
-  // A record waits behind this much: at most 20 ms.
-  EXPECT_LE(world_.most_queued, 50'000u);
-}
-
-TEST_F(ExchangeTest, OnALongFastLinkTheWindowGrowsToItsBound) {
-  World::Node& tebo = world_.Add("tebo");
-  world_.Add("jambi");
-  world_.delay_us = 10'000;
-  world_.Link("tebo", "jambi", true);
-  uint64_t sent = 0, taken = 0, most = 0;
-  world_.seen = [&](const Message& message) {
-    if (const auto* piece = std::get_if<Piece>(&message)) {
-      sent = piece->sent;
-      EXPECT_LE(piece->data.size(), kPieceBytesMax);
-    }
-    if (const auto* t = std::get_if<PieceAck>(&message)) taken = t->sent;
-    most = std::max(most, sent - taken);
-  };
-  const auto digests = Give("tebo", 20, kChunkBytesMax);
-  world_.Do("tebo", Ensure{1, "log", digests, {"jambi"}, 1});
-  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
-  EXPECT_LE(most, world_.options.window_max);
-  EXPECT_GE(most, world_.options.window_max * 3 / 4);
-}
-
-TEST_F(ExchangeTest, WhenALinkHasBecomeLongerItIsWellUsedAgainAtOnce) {
-  World::Node& tebo = world_.Add("tebo");
-  world_.Add("jambi");
-  world_.Link("tebo", "jambi", true);
-  world_.Do("tebo", Ensure{1, "log", Give("tebo", 2, kChunkBytesMax), {"jambi"}, 1});
-  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
-  world_.delay_us = 30'000;
-  const int64_t begun = world_.now_us;
-  world_.Do("tebo", Ensure{2, "log", Give("tebo", 20, kChunkBytesMax), {"jambi"}, 1});
-  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(2); }));
-  EXPECT_LT(world_.now_us - begun, 20'000'000);
-}
-
-// Busy CPUs delay acknowledgements at random. Sending less does not help against that.
-TEST_F(ExchangeTest, ADelayThatIsNotOursDoesNotCloseTheWindow) {
-  World::Node& tebo = world_.Add("tebo");
-  world_.Add("jambi");
-  world_.delay_us = 100;
-  world_.jitter_us = 8'000;
-  world_.Link("tebo", "jambi", true);
-  const int64_t begun = world_.now_us;
-  world_.Do("tebo", Ensure{1, "log", Give("tebo", 40, kChunkBytesMax), {"jambi"}, 1});
-  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
-  const double seconds = static_cast<double>(world_.now_us - begun) / 1e6;
-  EXPECT_GT(static_cast<double>(world_.piece_bytes) / seconds, 20e6);
-}
 
 TEST_F(ExchangeTest, ARateIsKept) {
   World::Node& tebo = world_.Add("tebo");

@@ -43,7 +43,7 @@ class World {
     ++links[{std::min(a, b), std::max(a, b)}].epoch;
     links[{std::min(a, b), std::max(a, b)}].up = up;
     for (const auto& [from, to] : {std::pair(a, b), std::pair(b, a)}) {
-      up ? Do(from, PeerUp{to, packets}) : Do(from, PeerDown{to});
+      up ? Do(from, PeerUp{to}) : Do(from, PeerDown{to});
     }
   }
   // Until nothing waits but for time, or `done`.
@@ -69,7 +69,6 @@ class World {
   std::map<std::string, Node> nodes;
   std::mt19937_64 random;
   ExchangeOptions options;
-  bool packets = false;  // of all links
   int64_t now_us = 1'000'000;
   int64_t last_tick = 1'000'000;
   int64_t delay_us = 1'000, jitter_us = 0;
@@ -98,8 +97,8 @@ class World {
         piece->data[0] = static_cast<char>(piece->data[0] ^ 1);
     }
     if (seen) seen(send.message);
-    if (const auto* piece = std::get_if<Piece>(&send.message); piece != nullptr && packets) {
-      // Such a link answers by itself when the piece leaves.
+    if (const auto* piece = std::get_if<Piece>(&send.message)) {
+      // The link answers by itself when the piece leaves.
       const int64_t leaves_us = std::max(now_us, wire[{name, send.peer}]);
       At(leaves_us,
          [this, name, left = Received{send.peer, PieceAck{piece->sent}}] { Do(name, left); });

@@ -82,7 +82,6 @@ TEST(Metrics, CountAppendsAndWrites) {
   const std::string text = RenderMetrics(snapshot);
   EXPECT_TRUE(Has(text, "kembar_acknowledged_batches_total 7")) << text;
   EXPECT_TRUE(Has(text, "kembar_write_groups_total 3"));
-  EXPECT_TRUE(Has(text, "kembar_write_seconds_total 2.5"));
 }
 
 TEST(Metrics, NameTheIndexThatAMirrorWithAnOldDiskMustReach) {

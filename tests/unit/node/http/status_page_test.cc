@@ -266,7 +266,7 @@ TEST(StatusPage, SaysWhichPackagesAreWholeAndWhoIsHeard) {
   EXPECT_TRUE(Shows(page, "<h2>2 packages are incomplete"));
   EXPECT_TRUE(Shows(page, "<td>postgres/epns<td>sent 12 s ago"));
   EXPECT_TRUE(Shows(page, "<td>postgres/&lt;lama&gt;<td>retired"));
-  EXPECT_TRUE(Shows(page, "at a local address")) << "there is no store to read packages from";
+  EXPECT_TRUE(Shows(page, "only after a login")) << "there is no store to read packages from";
 }
 
 TEST(StatusPage, SaysEveryStateInWordsAndColour) {
@@ -313,11 +313,9 @@ TEST(StatusPage, KnowsAnErrorByItsPlaceInTheAlarm) {
   const Alarm alarm{Condition::kUploadsNotSynced, {"1", "surat penawaran.pdf", "Remote I/O"}};
   const PageWording wording(Language::kIndonesian, 0);
   bool cut = false;
-  for (const std::string& text :
-       {wording.AlarmSentence(alarm, true), wording.StaffSentence(alarm, &cut)}) {
-    EXPECT_TRUE(Shows(text, "surat penawaran.pdf")) << text;
-    EXPECT_FALSE(Shows(text, "Remote")) << text;
-  }
+  EXPECT_FALSE(Shows(wording.AlarmSentence(alarm, true), "surat penawaran.pdf"));
+  EXPECT_FALSE(Shows(wording.AlarmSentence(alarm, true), "Remote"));
+  EXPECT_FALSE(Shows(wording.StaffSentence(alarm, &cut), "Remote"));
   EXPECT_TRUE(cut);
 }
 

@@ -25,23 +25,25 @@ using ::testing::StartsWith;
 std::unique_ptr<HttpServer> Start() {
   auto socket = ListeningSocket::Open("127.0.0.1:0");
   EXPECT_OK(socket);
-  return std::make_unique<HttpServer>(
-      *std::move(socket), HttpPages{{"/page",
-                                     [](const HttpQuery& query) {
-                                       const auto lang = query.find("lang");
-                                       return HttpAnswer{
-                                           .body = lang == query.end() ? "none" : lang->second,
-                                           .status = 503};
-                                     }},
-                                    {"/metrics", [](const HttpQuery&) {
-                                       return HttpAnswer{.body = "x 1\n", .type = kMetricsType};
-                                     }}});
+  return *HttpServer::Start(
+      *socket, HandlerOfPages({{"/page",
+                                [](const HttpQuery& query) {
+                                  const auto lang = query.find("lang");
+                                  return HttpAnswer{
+                                      .body = lang == query.end() ? "none" : lang->second,
+                                      .status = 503};
+                                }},
+                               {"/metrics", [](const HttpQuery&) {
+                                  return HttpAnswer{.body = "x 1\n", .type = kMetricsType};
+                                }}}));
 }
 
 // What the server sends until it closes the connection.
 class Client {
  public:
-  explicit Client(const HttpServer& server) {
+  explicit Client(const HttpServer& server, in_addr_t from = INADDR_LOOPBACK) {
+    sockaddr_in own{.sin_family = AF_INET, .sin_addr = {htonl(from)}};
+    EXPECT_EQ(::bind(fd_.get(), reinterpret_cast<sockaddr*>(&own), sizeof own), 0);
     const HostPort at = *ParseHostPort(server.address());
     sockaddr_in address{.sin_family = AF_INET, .sin_port = htons(at.port)};
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -64,7 +66,7 @@ class Client {
 
 std::string Get(const HttpServer& server, const std::string& target) {
   Client client(server);
-  client.Say("GET " + target + " HTTP/1.1\r\nHost: x\r\n\r\n");
+  client.Say("GET " + target + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
   return client.Hear();
 }
 
@@ -85,14 +87,10 @@ TEST(HttpServer, AnswersItsPagesAndNamesThemToOthers) {
 
 TEST(HttpServer, BearsAnyRequest) {
   const auto server = Start();
-  for (const char* const request : {"\r\n\r\n", "GET\r\n\r\n", "GET  \r\n\r\n",
-                                    "GET /page?%\r\n\r\n", "GET /page?&=&%zz=%4\r\n\r\n"}) {
-    Client client(*server);
-    client.Say(request);
-    EXPECT_THAT(client.Hear(), StartsWith("HTTP/1.1 ")) << request;
-  }
+  for (const char* const target : {"", " ", "/page?%", "/page?&=&%zz=%4"}) Get(*server, target);
+  EXPECT_THAT(Get(*server, "/page?lang=id"), EndsWith("id"));
   Client client(*server);
-  client.Say("POST /page HTTP/1.1\r\n\r\n");
+  client.Say("POST /page HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
   EXPECT_THAT(client.Hear(), StartsWith("HTTP/1.1 405 "));
 }
 
@@ -100,11 +98,11 @@ TEST(HttpServer, SlowClientsHoldUpNobody) {
   const auto server = Start();
   std::vector<std::unique_ptr<Client>> slow;
   for (int i = 0; i < 200; ++i) {
-    slow.push_back(std::make_unique<Client>(*server));
+    slow.push_back(std::make_unique<Client>(*server, INADDR_LOOPBACK + 1));
     slow.back()->Say("GET /page HTTP/1.1\r\nX: ");
   }
   EXPECT_THAT(Get(*server, "/metrics"), HasSubstr("x 1\n"));
-  EXPECT_EQ(slow.front()->Hear(), "");  // the oldest were dropped
+  EXPECT_EQ(slow.back()->Hear(), "");  // its address has too many
 }
 
 TEST(HttpServer, SaysWhyItCannotListen) {

@@ -51,7 +51,8 @@ class FindAccountTest : public ::testing::Test, protected MemoryLog {
  protected:
   using Missing = std::map<std::string, MissingFiles>;
   static constexpr char kRows[] = "postgres/db", kFiles[] = "documents/files";
-  const std::string by_rows_ = "#+ [[files]]\n#+ path = \"path\"\n";
+  const std::string by_rows_ =
+      "# The lines that begin with #+ are rules, too.\n\n#+ [[files]]\n#+ path = \"path\"\n";
   const std::string by_hash_ = by_rows_ + "#+ hash = \"sum\"\n";
 
   void SetUp() override {

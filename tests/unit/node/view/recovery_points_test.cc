@@ -242,27 +242,10 @@ TEST_F(MomentsTest, AReportFromTheFutureCountsFromWhenItWasRead) {
   EXPECT_EQ(recovery_point(900'000, Role::kPrimary), 0) << "its own clock has been set back";
 }
 
-TEST_F(MomentsTest, AnOldAgentProvesNothingWhileItHasABacklog) {
+TEST_F(MomentsTest, TheEmptyReportsOfVersion010ProveNothing) {
   AddFilesUpTo(399);
-  AddReport(kFiles, "");
-  AddFile();
-  AddReport(kFiles, "");
+  for (int report = 0; report < 3; ++report) AddReport(kFiles, "");
   EXPECT_EQ(Captured(), 0);
-  AddReport(kFiles, "");
-  EXPECT_EQ(Captured(), 402 - 310) << "no file was waiting";
-}
-
-TEST_F(MomentsTest, AnOldAgentProvesNothingDuringItsFirstCopy) {
-  AddFilesUpTo(399);
-  AddReport(kRows, "");
-  const Alarm first{.condition = Condition::kInitialSync, .since_us = 399 * kSecond};
-  Add("agent/spse", "trouble/postgres/epns", EncodeTrouble({first}));
-  AddFilesUpTo(419);
-  AddReport(kRows, "");
-  EXPECT_EQ(Captured(), 0);
-  Add("agent/spse", "trouble/postgres/epns", "[]");
-  AddReport(kRows, "");
-  EXPECT_EQ(Captured(), 400 - 310);
 }
 
 }  // namespace

@@ -13,7 +13,6 @@
 #include <iterator>
 #include <mutex>
 
-#include "replicator/schema/released_phrases.h"
 #include "tests/unit/assert_ok.h"
 
 namespace kembar {
@@ -37,11 +36,11 @@ TEST(HookState, SaysRolesAndAlarms) {
                           Pair(ElementsAre("role", "tebo"), "primary")));
 }
 
-TEST(HookStateOf, AFullLogIsStoppedToo) {
+TEST(HookStateOf, AFullLogHasOneAlarm) {
   NodeFacts facts;
-  facts.logs["tebo"].space.refused = kDiskNearlyFull;
+  facts.logs["tebo"].space.refused = "disk nearly full";
   EXPECT_TRUE(HookStateOf(facts).contains({"alarm", "tebo", "no-room"}));
-  EXPECT_TRUE(HookStateOf(facts).contains({"alarm", "tebo", "log-stopped"}));
+  EXPECT_FALSE(HookStateOf(facts).contains({"alarm", "tebo", "log-stopped"}));
 }
 
 TEST(FirstChange, TellsWhatBeganChangedAndEnded) {

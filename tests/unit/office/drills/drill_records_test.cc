@@ -10,24 +10,14 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(PastDrills, ASampleWaitsForAllMembersAndForAWholeDrill) {
-  const Releases today = {{"hub", ThisRelease()}};
-  EXPECT_TRUE(WhyNoSample({}, today).empty());
-  EXPECT_THAT(WhyNoSample({}, {{"tebo", Release{"0.3.0", 1, 4}}}).English(), HasSubstr("tebo"));
-  EXPECT_THAT(WhyNoSample({}, {{"tebo", std::nullopt}}).English(), HasSubstr("tebo"));
+TEST(PastDrills, ASampleWaitsForAWholeDrill) {
+  EXPECT_FALSE(HasFailedDrill({}));
   DrillRecords drill_records = {{1, {.result = DrillResult::kFailed}}};
-  EXPECT_THAT(WhyNoSample(drill_records, today).English(), HasSubstr("has failed"));
-  drill_records[2] = {};
-  EXPECT_TRUE(WhyNoSample(drill_records, today).empty());
-}
-
-TEST(PastDrills, ARehearsalEndsNoAlarmAtAnOlderSite) {
-  const Releases older = {{"tebo", Release{"0.3.0", 1, 4}}};
-  const DrillRecords failed = {{1, {.result = DrillResult::kFailed}}};
-  const Drill passed{.kind = DrillKind::kRehearsal};
-  EXPECT_TRUE(WouldMisleadOlderSite(failed, passed, older));
-  EXPECT_FALSE(WouldMisleadOlderSite({}, passed, older));
-  EXPECT_FALSE(WouldMisleadOlderSite(failed, passed, {{"tebo", ThisRelease()}}));
+  EXPECT_TRUE(HasFailedDrill(drill_records));
+  drill_records[2] = {.kind = DrillKind::kRehearsal};
+  EXPECT_TRUE(HasFailedDrill(drill_records));
+  drill_records[3] = {};
+  EXPECT_FALSE(HasFailedDrill(drill_records));
 }
 
 TEST(PastDrills, OnlyAWholeDrillOfThisSiteTellsTheTime) {
@@ -45,7 +35,7 @@ TEST(PastDrills, OnlyAWholeDrillOfThisSiteTellsTheTime) {
   facts.directory->files = 200;
   facts.directory->warm = true;
   EXPECT_THAT(text(), HasSubstr("grown from 100 to 200"));
-  EXPECT_THAT(text(), HasSubstr("Without its warm copies"));
+  EXPECT_THAT(text(), HasSubstr("Without its warm standbys"));
 }
 
 }  // namespace

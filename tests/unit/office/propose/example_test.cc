@@ -114,7 +114,7 @@ TEST_F(ProposalTrial, ADoubtAboutFurtherFilesLastsUntilItIsConfirmedAlsoAfterATa
   const Proposal proposal = Propose();
   EXPECT_EQ(proposal.files_assigned, 40U);
   const std::string stored = mapping::Mapping::Parse(proposal.text, "m")->stored();
-  const auto taken_over = *mapping::Mapping::Parse(mapping::Mapping::FromStored(stored), "m");
+  const auto taken_over = *mapping::Mapping::Parse(TextOfMapping(stored), "m");
   EXPECT_EQ(taken_over.stored(), stored);
   EXPECT_EQ(FindMappingGap(&survey_, taken_over)->packages.size(), 40U);
   const std::set<RuleMark> none;

@@ -19,22 +19,17 @@ TEST(Confirmations, EachMemberHasItsReasonAndOnlySomeACommand) {
   v1::RevocationStatus node;
   ToProto(file.list().front(), node.add_revocations());
   std::vector<std::string> members;
-  const auto add = [&](const char* name, bool linked, const char* verdicts, const char* version) {
+  const auto add = [&](const char* name, bool linked, const char* verdicts) {
     v1::RevocationsAtPeer* peer = node.add_peers();
     peer->set_name(members.emplace_back(name));
     peer->set_linked(linked);
     peer->set_verdicts(verdicts);
-    if (*version == '\0') return;
-    peer->mutable_release()->set_version(version);
-    peer->mutable_release()->set_newest_protocol(5);
   };
-  add("jambi", true, "\1", "");
-  add("bungo", false, "", "");
-  add("merangin", false, "", "");
-  add("slow", true, "", "");
-  add("hub2", true, "\4", "");
-  add("old", true, "", "0.8.0");
-  add("older", true, "", "0.7.0");
+  add("jambi", true, "\1");
+  add("bungo", false, "");
+  add("merangin", false, "");
+  add("slow", true, "");
+  add("hub2", true, "\4");
   std::vector<std::string> found;
   for (const Unconfirmed& one : FindUnconfirmed(file, "Tebo.go.id", members, &node)) {
     found.push_back(one.reason);
@@ -43,18 +38,15 @@ TEST(Confirmations, EachMemberHasItsReasonAndOnlySomeACommand) {
   }
   const std::string revoke =
       "sudo kembar-certificates revoke Tebo.go.id/person/siti --issued-until 2027-01-03T02:50:00Z";
-  EXPECT_THAT(found, ::testing::ElementsAre(
-                         "not-connected bungo merangin", "no-answer slow",
-                         "same-ca hub2: " + revoke, "old-version old: " + revoke,
-                         "old-version older: echo 'revoked spiffe://tebo.go.id/person/siti 1234' | "
-                         "sudo tee -a /etc/kembar/authorities.pem"));
+  EXPECT_THAT(found, ::testing::ElementsAre("not-connected bungo merangin", "no-answer slow",
+                                            "same-ca hub2: " + revoke));
   EXPECT_EQ(FindUnconfirmed(file, "Tebo.go.id", {"jambi"}, nullptr).at(0).reason, "not-asked");
   node.clear_revocations();  // the node has not read the file yet, so its answers do not count
   node.mutable_peers(0)->clear_verdicts();
   EXPECT_EQ(FindUnconfirmed(file, "Tebo.go.id", {"jambi"}, &node).at(0).reason, "no-answer");
 }
 
-TEST(Confirmations, ACommandKeepsTheIssuerOrSaysThatItDoesNot) {
+TEST(Confirmations, ACommandKeepsTheIssuer) {
   const std::string ca(24, 'a'), time = "2027-01-03T02:50:00Z";
   const Revocations file(
       "# revoked-name spiffe://tebo.go.id/agent/spse issued-until " + time + " issuer " + ca, {});
@@ -62,19 +54,14 @@ TEST(Confirmations, ACommandKeepsTheIssuerOrSaysThatItDoesNot) {
   ToProto(file.list().front(), node.add_revocations());
   node.add_peers()->set_name("hub");
   node.mutable_peers(0)->set_verdicts("\7");
-  node.add_peers()->set_name("old");
-  node.mutable_peers(1)->mutable_release()->set_version("0.8.0");
-  const auto all = FindUnconfirmed(file, "tebo.go.id", {"hub", "old", "unlinked"}, &node);
-  ASSERT_EQ(all.size(), 3U);
+  const auto all = FindUnconfirmed(file, "tebo.go.id", {"hub", "unlinked"}, &node);
+  ASSERT_EQ(all.size(), 2U);
   const std::string revoke =
       "sudo kembar-certificates revoke tebo.go.id/agent/spse --issued-until " + time;
   for (const Unconfirmed& one : all) {
-    const bool is_new = one.members.at(0) == "hub";
-    EXPECT_THAT(one.commands, ::testing::ElementsAre(is_new ? revoke + " --issuer " + ca : revoke));
-    const std::string advice = Status(Code::kInvalid, one.Advice()).message();
-    EXPECT_EQ(advice.find("covers all CAs of tebo.go.id") == advice.npos, is_new);
+    EXPECT_THAT(one.commands, ::testing::ElementsAre(revoke + " --issuer " + ca));
   }
-  EXPECT_EQ(all[2].reason, "no-peer");
+  EXPECT_EQ(all[1].reason, "no-peer");
 }
 
 }  // namespace

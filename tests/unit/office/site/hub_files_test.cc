@@ -21,7 +21,6 @@ TEST(HubFiles, TheRoleNamesLogsAndEndsTheGuess) {
     EXPECT_EQ(common::WithHubFor(text, "bungo"), text);
     Result<NodeConfig> config = kembar::ParseConfig(text, "kembard.toml");
     ASSERT_OK(config) << text;
-    config->looks_like_hub = true;
     EXPECT_TRUE(IsHubFor(*config, "bungo") && IsHubFor(*config, "kerinci"));
     EXPECT_FALSE(IsHubFor(*config, "tebo") || IsHubFor(*config, kEveryLog));
   }
@@ -40,7 +39,7 @@ TEST(HubFiles, WithoutTheKeyOtherSignsTellOfAHub) {
   EXPECT_TRUE(IsOnlyHub(config, {.logs = 2}));
   EXPECT_FALSE(IsOnlyHub(config, {.logs = 2, .prepared_for_spse = true}));
 
-  config.looks_like_hub = true;
+  config.hub_for = {kEveryLog};
   EXPECT_TRUE(IsOnlyHub(config, mirror) && IsHubOfPeer(config, mirror, "bungo", {}));
 
   config.hub_for = {"bungo"};

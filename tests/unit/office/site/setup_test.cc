@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "replicator/schema/released_phrases.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/kembarctl/setup/support_filter.h"
 #include "tools/office/site/initial_sync.h"
@@ -187,27 +186,11 @@ TEST(FirstCopy, KnowsTheAgentsAlarmsWhateverTheirWordsAre) {
   EXPECT_EQ(other.alarm, "");
 }
 
-TEST(FirstCopy, ReadsTheHealthOfAnOlderAgent) {
-  const auto read = [](const char* page) {
-    return ParseInitialSyncStatus("", AlarmsOfReleasedHealth(page));
-  };
-  const InitialSyncStatus state = read("source a\ncritical: b\n  what to do: c\ncritical: d\n");
-  EXPECT_EQ(state.alarm, "b");
-  EXPECT_EQ(state.advice, "c");
-  EXPECT_EQ(state.command, "");
-  EXPECT_FALSE(state.is_initial_sync);
-  EXPECT_EQ(read("critical: b\n  what to do: type: kembarctl doctor").command, "kembarctl doctor");
-  EXPECT_EQ(read("critical: b").alarm, "b");
-  const InitialSyncStatus first = read("ok\nsource a\nwarning: the first copy is not finished\n");
-  EXPECT_TRUE(first.is_initial_sync);
-  EXPECT_EQ(first.alarm, "");
-}
-
 TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
   const InitialSyncSize amount{.rows = 100, .row_bytes = 1'000, .files = 30, .file_bytes = 3'000};
   InitialSyncStatus state{.rows_finished = false, .files_finished = false};
   EXPECT_EQ(InitialSyncProgressText(amount, state, 0, 0).English(),
-            "First copy: 0 %, 0 rows, 0 of 30 files");
+            "Initial sync: 0 %, 0 rows, 0 of 30 files");
   EXPECT_EQ(InitialSyncProgressText({.files = 30, .in_log = true}, state, 0, 0).English(),
             "The agent still compares the rows. It has read 0.");
   EXPECT_EQ(InitialSyncProgressText({.files = 30, .in_log = true}, {.files_finished = false}, 0, 0)
@@ -215,7 +198,7 @@ TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
             "Compared: 0 %, 0 of 30 files");
   state.rows = 100;
   EXPECT_EQ(InitialSyncProgressText(amount, state, 0, 60'000).English(),
-            "First copy: 25 %, 100 rows, 0 of 30 files, about 3 min left");
+            "Initial sync: 25 %, 100 rows, 0 of 30 files, about 3 min left");
   state.files = 15;  // an earlier process of the agent has recorded them
   EXPECT_DOUBLE_EQ(ShareSynced(amount, state), 0.625);
   state.new_bytes = 9'000;

@@ -60,7 +60,7 @@ TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
   };
   const Case cases[] = {
       {[](TakeoverFacts* f) { f->database->can_be_recorded = false; }, "wal_level", true},
-      {[](TakeoverFacts* f) { f->database->free_bytes = 99; }, "of room", false},
+      {[](TakeoverFacts* f) { f->database->free_bytes = 99; }, "of free space", false},
       {[](TakeoverFacts* f) { f->database->not_agreed = {"postgis"}; }, "only a superuser", true},
       {[](TakeoverFacts* f) { f->database->prepared = 1; }, "prepared", true},
       {[](TakeoverFacts* f) { f->database->device = 7; }, "the files and the database", false},
@@ -233,7 +233,7 @@ TEST(Departure, ASourceIsElsewhereIfItHasMovedAwayOrAnotherAgentLives) {
 TEST(Agenda, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {
   TakeoverFacts facts = ReadySite();
   facts.database->version = 150'000;
-  EXPECT_THAT(English(MakeAgenda(facts).warnings), ElementsAre(HasSubstr("on the way home")));
+  EXPECT_THAT(English(MakeAgenda(facts).warnings), ElementsAre(HasSubstr("during a failback")));
   std::swap(facts.database->version, facts.database->office_version);
   EXPECT_THAT(MakeAgenda(facts).lacks, IsEmpty());
 }

@@ -114,7 +114,7 @@ TEST_F(CertificateTest, AnAuthorityVouchesForItsOwnInstitutionOnly) {
   Make("tebo.go.id", "person jambi.go.id siti");  // signed by the CA of tebo.go.id
   const std::string forged = Read("tebo.go.id/person-siti.pem");
   EXPECT_THAT(Identify(forged, trusted_cas_).status().ToString(),
-              HasSubstr("no authority of jambi.go.id"));
+              HasSubstr("no CA of jambi.go.id"));
   EXPECT_FALSE(IsKeyOf(forged, good));
   EXPECT_FALSE(Identify(good, Read("jambi.go.id/authority.pem")).ok());
 }
@@ -196,7 +196,7 @@ TEST_F(CertificateTest, AWrongFileIsNamed) {
   EXPECT_EQ(OwnIdentity(), nullptr);
   EXPECT_THAT(UseTls({own, "", "/nowhere"}).ToString(), HasSubstr("/nowhere cannot be read"));
   EXPECT_THAT(UseTls({own, "", folder_ + "/jambi.go.id/authority.pem"}).ToString(),
-              HasSubstr("node-tebo.pem: no authority of tebo.go.id"));
+              HasSubstr("node-tebo.pem: no CA of tebo.go.id"));
   EXPECT_EQ(OwnIdentity(), nullptr);
 }
 

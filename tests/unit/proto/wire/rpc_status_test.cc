@@ -139,15 +139,6 @@ TEST_F(RpcStatusTest, TheFaultOfANodesServerIsNotTakenForTheCallers) {
   EXPECT_EQ(sent_cause_, "disk-error");
 }
 
-TEST_F(RpcStatusTest, AnOlderNodeTellsTheCauseByItsWords) {
-  bare_ =
-      grpc::Status(grpc::StatusCode::UNAVAILABLE, "node b takes nothing more: disk nearly full");
-  EXPECT_EQ(Call().cause(), Cause::kNoSpace);
-  bare_ = grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
-                       "the versions cannot work together: a, and b");
-  EXPECT_EQ(Call().cause(), Cause::kVersionsDiffer);
-}
-
 TEST_F(RpcStatusTest, EveryGrpcCodeHasACode) {
   for (int i = 1; i <= 16; ++i) {
     bare_ = grpc::Status(static_cast<grpc::StatusCode>(i), "text");

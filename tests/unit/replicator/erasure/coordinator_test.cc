@@ -347,9 +347,6 @@ TEST_F(ReleaseKeeperTest, ItWaitsForCheckpointArchiveContactAndAnOlderProgram) {
   tebo_.facts.status.peers[0].connected = false;
   jambi_.facts.status.state = LogState::kNoPrimary;
   ExpectHeldBack("not in sync");
-  for (ErasureSite* site : both_) site->facts.programs["bungo"] = Release{"0.2.0", 1, 3};
-  ExpectHeldBack("waits for bungo");
-  EXPECT_THAT(Refusal("a/dump.sql"), HasSubstr("waits for bungo"));
 }
 
 TEST_F(ReleaseKeeperTest, NoForgedRecordStandsForASignature) {

@@ -69,7 +69,7 @@ TEST(MakePlan, OnlyTheOperatorVouchesForAMirrorThatHasHeardNobody) {
 TEST(MakePlan, RefusesWhenTheTargetDoesNotAnswer) {
   const auto plan = MakePlan({MakeNode("tebo", kTwo), MakeSilent("jambi")}, {.to = "jambi"});
   ASSERT_FALSE(plan.ok());
-  EXPECT_THAT(plan.status().message(), HasSubstr("jambi does not answer"));
+  EXPECT_THAT(plan.status().message(), HasSubstr("jambi is not responding"));
 }
 
 TEST(MakePlan, RefusesAnUnknownTargetAndAnUnknownWithout) {
@@ -95,7 +95,7 @@ TEST(MakePlan, ANodeThatRefusesTheOperatorIsNotLost) {
   };
   const Status status = plan({.to = "jambi", .without = {"tebo"}}).status();
   EXPECT_EQ(status.code(), Code::kDenied);
-  EXPECT_THAT(status.message(), HasSubstr("tebo answers, but refuses you: budi may not"));
+  EXPECT_THAT(status.message(), HasSubstr("tebo responds, but refuses you: budi may not"));
   EXPECT_EQ(plan({.to = "tebo"}).status().code(), Code::kDenied);
   EXPECT_OK(plan({.to = "jambi"})) << "two of three nodes suffice";
   tebo.is_primary = true;

@@ -162,7 +162,7 @@ TEST(Proposer, LooksAgainAfterItsQuestion) {
   Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
   nodes.Before("confirm", [&] { nodes["tebo"] = MakeNode("tebo", kPair); });
   EXPECT_THAT(nodes.Run({.to = "jambi", .without = {"tebo"}}).status.message(),
-              HasSubstr("site tebo answers"));
+              HasSubstr("site tebo responds"));
   EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "ask"));
 }
 

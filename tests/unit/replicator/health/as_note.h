@@ -21,22 +21,20 @@ inline void ExpectAsNote(const ConditionInfo& info, const NodeSnapshot& node) {
   ASSERT_THAT(notes, SizeIs(1));
   ASSERT_EQ(notes[0].condition, info.condition);
   const HttpPages pages = NodePages([&node] { return node; }, {});
-  EXPECT_THAT(pages.at("/")({{"lang", "en"}}).body,
-              HasSubstr(EscapeHtml(SiteName(AlarmText(notes[0], Language::kEnglish)))));
+  EXPECT_THAT(
+      pages.at("/")({{"lang", "en"}}).body,
+      HasSubstr(EscapeHtml(SiteName(AlarmText(WithoutFileNames(notes[0]), Language::kEnglish)))));
   const std::string metrics = pages.at("/metrics")({}).body;
   EXPECT_THAT(metrics, HasSubstr("kembar_log_safe{log=\"lpse\"} 1\n"));
   EXPECT_THAT(metrics, HasSubstr("kembar_note{log=\"lpse\",id=\"" + std::string(info.id)));
-  for (const bool older_node : {false, true}) {
-    std::vector<client::NodeView> nodes = common::Both();
-    v1::StatusResponse& status = nodes[1].status;
-    ToProto(notes[0], "tebo", older_node ? status.add_alarms() : status.add_notes());
-    const common::LogView view = common::MakeLogView(nodes, kLogId);
-    EXPECT_TRUE(view.verdict.safe);
-    EXPECT_THAT(common::StatusJson(view)["alarms"], SizeIs(0));
-    EXPECT_EQ(common::StatusJson(view)["notes"][0]["id"], info.id);
-    setenv("KEMBAR_LANG", "en", 1);
-    EXPECT_THAT(ctl::StatusText(view), HasSubstr("\nNote: "));
-  }
+  std::vector<client::NodeView> nodes = common::Both();
+  ToProto(notes[0], "tebo", nodes[1].status.add_notes());
+  const common::LogView view = common::MakeLogView(nodes, kLogId);
+  EXPECT_TRUE(view.verdict.safe);
+  EXPECT_THAT(common::StatusJson(view)["alarms"], SizeIs(0));
+  EXPECT_EQ(common::StatusJson(view)["notes"][0]["id"], info.id);
+  setenv("KEMBAR_LANG", "en", 1);
+  EXPECT_THAT(ctl::StatusText(view), HasSubstr("\nNote: "));
 }
 
 }  // namespace kembar

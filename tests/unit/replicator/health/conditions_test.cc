@@ -7,7 +7,6 @@
 #include <set>
 
 #include "replicator/base/cause.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -26,43 +25,16 @@ TEST(Trouble, WhatThisVersionDoesNotKnowIsShownAllTheSame) {
   }
 }
 
-TEST(Trouble, CarriesItsCauseAndAnOlderAgentsWordsGiveOne) {
+TEST(Trouble, CarriesItsCause) {
   const auto cause_of = [](const std::string& payload) {
     return DecodeTrouble(payload, "postgres/epns").at(0).cause;
   };
   Alarm alarm{Condition::kCaptureFails, {"no pg_hba.conf entry"}};
-  EXPECT_EQ(cause_of(EncodeTrouble({alarm})), Cause::kLoginRefused);
+  EXPECT_EQ(cause_of(EncodeTrouble({alarm})), Cause::kNone);
   alarm.cause = Cause::kNoDatabase;
   EXPECT_EQ(cause_of(EncodeTrouble({alarm})), Cause::kNoDatabase);
   EXPECT_EQ(cause_of(R"([{"id":"capture-fails","values":["pg_hba.conf"],"cause":"newer"}])"),
             Cause::kNone);
-}
-
-// Released programs send these texts, or search for them.
-TEST(ReleasedPhrases, AreFrozen) {
-  EXPECT_STREQ(kDiskNearlyFull, "disk nearly full");
-  EXPECT_EQ(kOverQuota.english, "over its quota of {}");
-  EXPECT_EQ(kReservedForOthers.english, "what is free on the disk is reserved for other logs");
-  EXPECT_EQ(kNoSpaceForChunks.english, "the disk is nearly full, less than {} bytes are free");
-  EXPECT_EQ(kNoCommonProtocol.english, "the versions cannot work together: {}, and {}");
-  EXPECT_EQ(Msg(kInitialSyncRuns).English(), "the first copy is not finished");
-  const std::pair<std::string_view, Cause> sent[] = {
-      {kDiskNearlyFull, Cause::kNoSpace},
-      {kOverQuota.english, Cause::kNoSpace},
-      {kReservedForOthers.english, Cause::kNoSpace},
-      {kNoSpaceForChunks.english, Cause::kNoSpace},
-      {kNoCommonProtocol.english, Cause::kVersionsDiffer},
-      {"190 of 190 files are gone; 190 deletions are held; to confirm them: touch x",
-       Cause::kDeletionsHeld},
-      {"Connection refused (hint: is the server running, and does it listen there "
-       "(listen_addresses, port)?)",
-       Cause::kServerDown},
-      {"FATAL:  the database system is shutting down", Cause::kServerDown},
-      {"(hint: if the database has its data, and only this role is missing: x)",
-       Cause::kLoginRefused},
-      {"(hint: set the password in ~/.pgpass or the configuration's DSN)", Cause::kPasswordWanted},
-      {"a copied data directory", Cause::kNone}};
-  for (const auto& [text, cause] : sent) EXPECT_EQ(CauseInReleasedText(text), cause) << text;
 }
 
 TEST(Conditions, AreCompleteInBothLanguages) {

@@ -7,7 +7,6 @@
 
 #include "replicator/base/time.h"
 #include "replicator/health/alarms/alarms.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 
@@ -40,7 +39,7 @@ inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> Disk
        }},
       {Condition::kNoSpace,
        [](NodeFacts* node, ReplicaStatus*) {
-         node->logs.begin()->second.space.refused = kDiskNearlyFull;
+         node->logs.begin()->second.space.refused = "disk nearly full";
        }},
       {Condition::kFewInodes, [](auto* node, auto*) { node->disk_fill.free_inodes = 99; }},
   };

@@ -15,7 +15,6 @@
 #include "proto/wire/convert.h"
 #include "proto/wire/proof.h"
 #include "replicator/base/cause.h"
-#include "replicator/base/legacy_text.h"
 #include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/health/conditions/conditions.h"
 #include "replicator/health/diagnosis/situation.h"
@@ -292,12 +291,13 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
   const std::string severity(SeverityName(info.severity));
 
   const HttpPages pages = NodePages([&node] { return node; }, {});
-  const auto steps = NextSteps(SituationsOf(SituationAtNode(node, kLogId, alarms)));
+  const Alarm in_public = WithoutFileNames(alarms[0]);
+  const auto steps = NextSteps(SituationsOf(SituationAtNode(node, kLogId, {in_public})));
   ASSERT_FALSE(steps.empty());
-  ExpectOnPage(info, alarms[0], steps, pages.at("/"));
+  ExpectOnPage(info, in_public, steps, pages.at("/"));
   const HttpAnswer health = pages.at("/healthz")({});
   EXPECT_EQ(health.status, info.Has(trait::kUnhealthy) ? 503 : 200);
-  EXPECT_THAT(health.body, HasSubstr(severity + ": " + AlarmText(alarms[0]) + "\n"));
+  EXPECT_THAT(health.body, HasSubstr(severity + ": " + AlarmText(in_public) + "\n"));
   EXPECT_THAT(pages.at("/metrics")({}).body,
               HasSubstr("kembar_alarm{log=\"" + alarms[0].log + "\",id=\"" + std::string(info.id) +
                         "\",severity=\"" + severity + "\"} 1\n"));
@@ -449,7 +449,7 @@ void ExpectAmongNodes(const ConditionInfo& info, const std::function<void(NodeVi
   const common::LogView view = common::MakeLogView(nodes, kLogId, limits);
   EXPECT_EQ(common::WorstOf(view), info.severity);
   ExpectForPeople(info, view);
-  const std::string sentence(ReleasedPattern(info.sentence.english));
+  const std::string sentence(info.sentence.english);
   const std::string ending = sentence.substr(sentence.rfind('}') + 1);  // after the last value
   EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr(ending));
 }
@@ -463,7 +463,8 @@ void ExpectFromAgent(const ConditionInfo& info, const std::vector<Alarm>& alarms
   const std::string severity(note ? "note" : SeverityName(info.severity));
   const HttpAnswer health = agent::HealthOf({{"source x", "streaming", alarms}});
   EXPECT_EQ(health.status, info.severity == Severity::kCritical ? 503 : 200);
-  EXPECT_THAT(health.body, HasSubstr(severity + ": " + AlarmText(alarms[0]) + "\n"));
+  EXPECT_THAT(health.body,
+              HasSubstr(severity + ": " + AlarmText(WithoutFileNames(alarms[0])) + "\n"));
   MetricsPage metrics;
   agent::SourceMetrics{"", "x", kNow, &metrics}.Health({.alarms = alarms}, {});
   EXPECT_THAT(metrics.Text(),

@@ -28,10 +28,10 @@ SpaceFacts OfficeWithFree(uint64_t tebo_gb, uint64_t jambi_gb) {
 TEST(PlanRoom, LeavesTheReserveAndTheWalFree) {
   EXPECT_OK(PlanSpace(OfficeWithFree(107, 104)).fault);
   const SpacePlan plan = PlanSpace(OfficeWithFree(106, 104));
-  EXPECT_EQ(
-      plan.fault.message(),
-      "there is not enough room at tebo: the uploads need 100 GB, and 4 GB must stay free for "
-      "the node and 3 GB for PostgreSQL's WAL, but only 106 GB are free");
+  EXPECT_EQ(plan.fault.message(),
+            "there is not enough disk space at tebo: the uploads need 100 GB, and 4 GB must stay "
+            "free for "
+            "the node and 3 GB for PostgreSQL's WAL, but only 106 GB are free");
   EXPECT_THAT(plan.fault.hint(), HasSubstr("that disk lacks 1 GB"));
   EXPECT_TRUE(plan.of_initial_sync);
   EXPECT_FALSE(plan.fault_at_postgres.ok());
@@ -48,7 +48,7 @@ TEST(PlanRoom, WalThatIsWrittenAlreadyDoesNotCountAgain) {
 
 TEST(PlanRoom, AFullMirrorDoesNotHarmPostgres) {
   const SpacePlan plan = PlanSpace(OfficeWithFree(500, 103));
-  EXPECT_THAT(plan.fault.message(), HasSubstr("not enough room at jambi"));
+  EXPECT_THAT(plan.fault.message(), HasSubstr("not enough disk space at jambi"));
   EXPECT_OK(plan.fault_at_postgres);
 }
 
@@ -129,7 +129,7 @@ TEST(PlanRoom, WarnsOfLittleRoomAndOfASiteThatDoesNotSay) {
   SpaceFacts facts = OfficeWithFree(500, 0);
   facts.sites[1].known = false;
   EXPECT_OK(PlanSpace(facts).fault);
-  EXPECT_THAT(PlanSpace(facts).warning.message(), HasSubstr("jambi has not said"));
+  EXPECT_THAT(PlanSpace(facts).warning.message(), HasSubstr("jambi has not reported"));
 }
 
 }  // namespace

@@ -27,40 +27,21 @@ TEST(Texts, OnlyValuesAreEscaped) {
             "tidak ada lokasi bernama <x>");
 }
 
-TEST(Texts, SentencesOfEarlierReleasesAreRecognised) {
+TEST(Texts, FinishedSentencesAreRecognised) {
   const auto read = [](const char* english) { return TextIn(kId, Msg::Finished(english)); };
   EXPECT_EQ(read("no site is called padang"), "tidak ada lokasi bernama padang");
   EXPECT_EQ(read("no site is called {name}"), "tidak ada lokasi bernama {name}");
-  EXPECT_EQ(read("10.1.2.3:7401: no answer"), "10.1.2.3:7401: tidak ada respons");
+  EXPECT_EQ(read("10.1.2.3:7401: no response"), "10.1.2.3:7401: tidak ada respons");
   EXPECT_EQ(read("1 packages are incomplete"), read("1 package is incomplete"));
   EXPECT_EQ(read("what nobody has translated"), "what nobody has translated");
 }
 
-TEST(Texts, PeopleReadTheNewEnglishAndProgramsTheReleasedOne) {
-  const Msg message = Msg("{} is not responding: {}", {"no answer", Msg("no response")});
-  const std::string released = "no answer does not answer: no answer";
-  EXPECT_EQ(TextIn(kEn, message), "no answer is not responding: no response");
-  EXPECT_EQ(message.English(), released);
-  EXPECT_NE(message.Encode().find("{} does not answer: {}"), std::string::npos);
+TEST(Texts, PeopleAndProgramsGetTheSameEnglish) {
+  const Msg message = Msg("{} is not responding: {}", {"tebo", Msg("no response")});
+  EXPECT_EQ(message.English(), "tebo is not responding: no response");
   const Msg received = Msg::Decode(message.Encode()).value_or(Msg());
-  EXPECT_EQ(received.English(), released);
-  EXPECT_EQ(TextIn(kEn, received), TextIn(kEn, message));
+  EXPECT_EQ(TextIn(kEn, received), message.English());
   EXPECT_EQ(TextIn(kId, received), TextIn(kId, message));
-}
-
-TEST(Texts, AFalseStatementIsCorrectedForProgramsToo) {
-  const std::string corrected = "wait. New data has no second copy";
-  EXPECT_EQ(Msg("wait. New data has no second copy").English(), corrected);
-  EXPECT_EQ(TextIn(kEn, Msg::Finished("wait. Nothing is lost")), corrected);
-  const std::string of_old_node = Msg("wait. Nothing is lost").Encode();
-  EXPECT_EQ(Msg::Decode(of_old_node).value_or(Msg()).English(), corrected);
-}
-
-TEST(Texts, AFinishedSentenceIsShownInTheNewEnglish) {
-  const auto read = [](const char* english) { return TextIn(kEn, Msg::Finished(english)); };
-  EXPECT_EQ(read("its certificate ends in 3 days"), "its certificate expires in 3 days");
-  EXPECT_EQ(read("10.1.2.3:7401: no answer"), "10.1.2.3:7401: no response");
-  EXPECT_EQ(read("what nobody has translated: a; b"), "what nobody has translated: a; b");
 }
 
 TEST(Texts, CountsOfAHubAgreeWithTheirVerbs) {

@@ -83,9 +83,6 @@ TEST_F(RestorePlanTest, HeldDeletionsAreNoLossButABlockedCaptureIs) {
       .condition = Condition::kCaptureBlocked, .values = {"held"}, .cause = Cause::kDeletionsHeld};
   EXPECT_EQ(kinds({held}), "");
   // An agent of 0.6.0 sends no cause.
-  EXPECT_EQ(kinds({{Condition::kCaptureBlocked,
-                    {"gone; 200 deletions are held; to confirm them: touch x"}}}),
-            "");
   EXPECT_EQ(kinds({held, {Condition::kCaptureBlocked, {"no disk space"}}}), "gap ");
 }
 

@@ -74,7 +74,10 @@ SnapshotJob::~SnapshotJob() {
 
 void SnapshotJob::Load(std::string mapping, capture::Continuity continuity) {
   logged_mapping_ = std::move(mapping);
-  rewrite_packages_ = logged_mapping_ != postgres_.mapping.stored();
+  // The same rules may have been stored in another form.
+  const auto logged = mapping::Mapping::Parse(logged_mapping_, "mapping");
+  rewrite_packages_ = logged_mapping_.ends_with(kBeingReplaced) || !logged.ok() ||
+                      logged->stored() != postgres_.mapping.stored();
   continuity_ = continuity;
 }
 

@@ -31,26 +31,12 @@ Status UnseenDeletionsJob::Load(bool accepted) {
   for (; !logged.empty(); logged.pop_back()) Keep(logged.back());
   // 0: this is the first stream of the process. A later session does not bring back the counted
   // notes that an earlier one has dropped.
-  if (context_->began_us == 0) {
-    RETURN_IF_ERROR(DropForOlderSites());
-  } else {
+  if (context_->began_us != 0) {
     notes_.remove_if([this](const WatchedNote& one) {
       return one.note.is_counted() && !stats_.unseen.contains(one.note.index);
     });
   }
   Show();
-  return {};
-}
-
-// A site of an older release takes the note for a failure. There, a restart must be able to end it.
-Status UnseenDeletionsJob::DropForOlderSites() {
-  constexpr uint32_t kNoteProtocol = 5;
-  if (notes_.empty()) return {};
-  ASSIGN_OR_RETURN(const v1::StatusResponse primary, log_.PrimaryStatus());
-  for (const v1::PeerStatus& peer : primary.logs(0).peers()) {
-    if (peer.has_release() && peer.release().newest_protocol() < kNoteProtocol)
-      notes_.remove_if([](const WatchedNote& one) { return one.note.is_counted(); });
-  }
   return {};
 }
 

@@ -38,7 +38,6 @@ class UnseenDeletionsJob : public SessionPart {
   };
 
   void Keep(const UnseenNote& note);
-  Status DropForOlderSites();
   Status Compare(WatchedNote* watched);
   Status Follow();
   Status Count(WatchedNote* watched);

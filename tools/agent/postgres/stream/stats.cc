@@ -216,10 +216,8 @@ ComponentReport ReportOf(const SourceStats& s, const common::PostgresConfig& con
               s.counts.incomplete);
   out.Counter("audit_repaired_total", "Rows that audits found and repaired.", s.audit_repaired);
   for (const auto& [table, rows] : s.counts.unmapped) {
-    for (const char* name : {"kembar_agent_unmapped_rows_total", "kembar_agent_unmapped_rows"}) {
-      page->Counter(name, "Rows that belong to no package.", rows,
-                    {{"source", report.source}, {"table", table.Display()}});
-    }
+    page->Counter("kembar_agent_unmapped_rows_total", "Rows that belong to no package.", rows,
+                  {{"source", report.source}, {"table", table.Display()}});
   }
   return report;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/migrate/from_copy.h"
+#include "node/offline/from_copy.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -25,10 +25,8 @@
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
 
-namespace kembar::migrate {
+namespace kembar::offline {
 namespace {
-
-constexpr char kRestoringFile[] = "/restoring";
 
 // One log of the copy, read and checked.
 struct CopiedLog {
@@ -150,7 +148,7 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
     RETURN_IF_ERROR(chunk.status());
     return std::optional(*std::move(chunk));
   };
-  LogFiller filler(log->name, store, chunks, read, std::move(held));
+  migrate::LogFiller filler(log->name, store, chunks, read, std::move(held));
   const auto add = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     if (record.index > log->records || erased.contains(record.index)) return {};
@@ -219,9 +217,9 @@ Status RestoreSignatures(const RestoreJob& job, const CopiedLog& log, std::vecto
 
 // Returns what the copy lacks.
 Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) {
-  const std::string marker = job.data + kRestoringFile;
-  const bool continues = !CheckNotRestoring(job.data).ok();
-  if (!continues) RETURN_IF_ERROR(PrepareStart(job.data));
+  const std::string marker = job.data + migrate::kRestoringFile;
+  const bool continues = !migrate::CheckNotRestoring(job.data).ok();
+  if (!continues) RETURN_IF_ERROR(migrate::PrepareStart(job.data));
   ASSIGN_OR_RETURN(const auto store,
                    RocksStore::Open({.dir = job.data, .node_name = job.node, .now_us = WallUs()}));
   ASSIGN_OR_RETURN(const std::vector<std::string> removed, store->Removed());
@@ -284,7 +282,7 @@ Status RestoreFromCopy(const RestoreJob& job) {
     logs.push_back(std::move(log));
   }
   // The files of the copy are open now, so the node's user need not be able to open them.
-  RETURN_IF_ERROR(BecomeOwnerOf(job.data));
+  RETURN_IF_ERROR(migrate::BecomeOwnerOf(job.data));
   ASSIGN_OR_RETURN(const std::vector<Msg> lacks, RestoreLogs(job, &logs));
   if (lacks.empty()) return {};
   Msg all;
@@ -293,10 +291,4 @@ Status RestoreFromCopy(const RestoreJob& job) {
           Msg("start the node; kembarctl package list shows which packages are not complete")};
 }
 
-Status CheckNotRestoring(const std::string& data) {
-  if (::access((data + kRestoringFile).c_str(), F_OK) != 0) return {};
-  return {Code::kPrecondition, Msg("a restore into {} has not ended", {data}),
-          Msg("type the command again: kembard --config FILE --restore DIR")};
-}
-
-}  // namespace kembar::migrate
+}  // namespace kembar::offline

@@ -12,7 +12,7 @@
 #include "node/objects/bucket_config.h"
 #include "replicator/base/status.h"
 
-namespace kembar::migrate {
+namespace kembar::offline {
 
 inline constexpr char kTakeBucketOption[] = "--take-bucket";
 inline constexpr char kLeaveBucketOption[] = "--leave-bucket";
@@ -30,4 +30,4 @@ Status TakeBucket(const BucketJob& job, const std::string& folder);
 // Fetches all packs to the local disk. The objects stay. kFull: the disk cannot take them.
 Status LeaveBucket(const BucketJob& job);
 
-}  // namespace kembar::migrate
+}  // namespace kembar::offline

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/migrate/bucket_jobs.h"
+#include "node/offline/bucket_jobs.h"
 
 #include <unistd.h>
 
@@ -22,7 +22,7 @@
 #include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
 
-namespace kembar::migrate {
+namespace kembar::offline {
 namespace {
 
 struct StoppedHub {
@@ -38,8 +38,8 @@ Result<StoppedHub> OpenStoppedHub(const BucketJob& job) {
   RETURN_IF_ERROR(CheckMounted(job.data));
   StoppedHub hub;
   ASSIGN_OR_RETURN(hub.bucket, OpenBucket(job.bucket));
-  RETURN_IF_ERROR(BecomeOwnerOf(job.data));
-  RETURN_IF_ERROR(PrepareStart(job.data));
+  RETURN_IF_ERROR(migrate::BecomeOwnerOf(job.data));
+  RETURN_IF_ERROR(migrate::PrepareStart(job.data));
   ASSIGN_OR_RETURN(hub.store,
                    RocksStore::Open({.dir = job.data, .node_name = job.node, .now_us = WallUs()}));
   return hub;
@@ -136,4 +136,4 @@ Status LeaveBucket(const BucketJob& job) {
   return {};
 }
 
-}  // namespace kembar::migrate
+}  // namespace kembar::offline

@@ -17,7 +17,7 @@
 #include "node/chunks/blob_store.h"
 #include "replicator/base/status.h"
 
-namespace kembar::migrate {
+namespace kembar::offline {
 
 inline constexpr char kRestoreOption[] = "--restore";
 
@@ -35,7 +35,4 @@ struct RestoreJob {
 // documents or signatures; in the second case everything else was restored.
 Status RestoreFromCopy(const RestoreJob& job);
 
-// kPrecondition: a restore into this directory has not ended.
-Status CheckNotRestoring(const std::string& data);
-
-}  // namespace kembar::migrate
+}  // namespace kembar::offline
