@@ -3,7 +3,7 @@
 # Tier: long
 # Subjects: notify kembarctl
 """The notifier and kembarctl of the last release work with today's nodes, and today's work with its nodes. An
-upgrade repeats no mail."""
+upgrade ends no alarm."""
 import datetime
 import os
 
@@ -137,15 +137,22 @@ class MixedTools(NotifyCase, DocumentsCase):
             self.wait_only_alarms(*LASTING)
             self.assertEqual(self.new_mail(notifier, code=1), [], f"after the upgrade of {daemon.name}")
 
+    def upgrade_notifier(self):
+        """Its state file no longer has the names of files, so their alarm is sent once more. No alarm ends."""
+        again = self.new_mail(BIN, code=1)
+        self.assertEqual([one for one in again if "OVER" in one], [])
+        self.assertEqual("".join(again).count("What files-not-recorded means"), 1, again)
+        self.assertEqual(self.new_mail(BIN, code=1), [], again)
+
     def test_the_notifier_is_upgraded_first(self):
         self.raise_lasting_alarms()
-        self.assertEqual(self.new_mail(BIN, code=1), [])
+        self.upgrade_notifier()
         self.upgrade_daemons(notifier=BIN)
 
     def test_the_notifier_is_upgraded_last(self):
         self.raise_lasting_alarms()
         self.upgrade_daemons(notifier=self.old)
-        self.assertEqual(self.new_mail(BIN, code=1), [])
+        self.upgrade_notifier()
         os.remove(self.state)
         self.mail.received.clear()
         self.notify(code=1)

@@ -200,6 +200,11 @@ std::vector<DeliveryResult> RunErrands(const NotifierConfig& config, const Notif
 void TakeUndelivered(NotifyState* state, Observation* seen) {
   for (const auto& [name, reason] : state->undelivered) {
     const AlarmNotice notice = UndeliveredNotice(name, reason);
+    // Such a receiver gets no time for retries, or its alarm would end although nothing arrives.
+    for (auto& [receiver, its] : state->receivers) {
+      const bool by_mail = receiver.starts_with(kMailPrefix);
+      if (name.contains(receiver.substr(by_mail ? kMailPrefix.size() : 0))) its.refused_since = 1;
+    }
     const std::vector<std::string>& logs = state->undelivered_logs[name];
     if (logs.empty()) seen->alarms[name] = notice;
     for (const std::string& log : logs) {

@@ -32,12 +32,14 @@ Status RebuildIndexes(postgres::Connection* connection, const TableName& table,
   const std::string name = postgres::QuoteTable(table);
   const std::vector<TableLock> locks = {{"LOCK TABLE " + name, name, /*stops_readers=*/true}};
   TableLocker locker(connection, locks);
-  RETURN_IF_ERROR(locker.Retry(client::Deadline::After(options.patience), options.on_wait, [&] {
+  const auto reindex = [&] {
     RETURN_IF_ERROR(connection->Execute("BEGIN"));
     RETURN_IF_ERROR(SetSearchPath(connection));
     RETURN_IF_ERROR(locker.Take(locks));
     return connection->Execute("REINDEX TABLE " + name + "; COMMIT");
-  }));
+  };
+  RETURN_IF_ERROR(
+      locker.Retry(client::Deadline::After(options.patience), options.on_wait, reindex));
   if (options.on_wait)
     options.on_wait(Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
   return {};
