@@ -145,12 +145,17 @@ void Mapping::NameColumns(const ConfigFile& file) {
 }
 
 // The rules are written in one form, so that a changed comment makes no new mapping.
+// A site of 0.9.0 finds the hashes and folders of [[files]] only behind their prefix. Without it,
+// that site would call files proven that are not.
 void Mapping::Store(const ConfigFile& file) {
+  if (file.Has("files"))
+    stored_ = "# The lines that begin with #+ are rules, too. Kembar 0.1 does not know them.\n";
   for (const char* kind : kRuleKinds) {
+    const std::string prefix = kind == std::string_view("files") ? "#+ " : "";
     for (const ConfigSection& section : file.All(kind)) {
-      stored_ += Fill("\n[[{}]]\n", {kind});
+      stored_ += Fill("\n{}[[{}]]\n", {prefix, kind});
       for (const auto& [key, text] : section.Texts())
-        stored_ += key + " = " + section.Json(key) + "\n";
+        stored_ += Fill("{}{} = {}\n", {prefix, key, section.Json(key)});
     }
   }
   stored_ += CodeColumnLines(CodeColumnsOf(text_)) + DoubtsToStore(text_);

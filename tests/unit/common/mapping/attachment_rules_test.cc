@@ -154,10 +154,11 @@ TEST(StoredMapping, HasOneFormForTheSameRules) {
 TEST(StoredMapping, TheFormOfEarlierReleasesGivesTheSameRules) {
   const std::string files = "[[files]]\ntable = 's.blob'\nnumber = 'no'\npath = '{no:md5}'\n";
   const std::string today = Mapping::Parse(kOnePackage + files + kAttachmentRule, "m")->stored();
+  EXPECT_TRUE(today.contains(" [[files]]\n")) << "0.9.0 counts this text";
   for (const std::string prefix : {"#+ ", "#* ", "#[0.4] "}) {
     std::string old =
         "# The lines that begin with #+ are rules, too. Kembar 0.1 does not know them.\n";
-    std::istringstream lines(today);
+    std::istringstream lines(TextOfMapping(today));
     for (std::string line; std::getline(lines, line);)
       old += (line.empty() ? "" : prefix + line) + "\n";
     EXPECT_EQ(Mapping::Parse(old, "m")->stored(), today);
