@@ -231,8 +231,8 @@ class Undoer {
     // If this command hangs or is suspended, the server frees SPSE.
     RETURN_IF_ERROR(SetMillis("idle_in_transaction_session_timeout",
                               std::max<int64_t>(kStalledMs, handle_.timeout().count())));
-    locked_ns_ = MonoNs();
     RETURN_IF_ERROR(locker->Take(locks_));
+    locked_ns_ = MonoNs();
     RETURN_IF_ERROR(CheckTablesUnchanged());
     RETURN_IF_ERROR(restore::SetSearchPath(connection_.get()));
     ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, &*history_, &*files_));

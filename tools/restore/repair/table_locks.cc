@@ -2,6 +2,7 @@
 #include "tools/restore/repair/table_locks.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "replicator/base/postgres_command.h"
 #include "tools/common/postgres/server_state.h"
@@ -54,8 +55,8 @@ Result<LockHolders> FindLockHolders(postgres::Connection* connection,
 }
 
 // PostgreSQL cancels an autovacuum for a session that has waited for deadlock_timeout. So this
-// waits for each table alone, with a lock that stops no reader and no writer. It holds no other
-// lock meanwhile, so it cannot be part of a deadlock. An autovacuum that stays is no error.
+// waits for each table alone, with a lock that stops no reader and no writer. It is called in a
+// transaction that stops no writer yet. An autovacuum that stays is no error.
 Status EndAutovacuums(postgres::Connection* connection, const LockHolders& holders,
                       const client::Deadline& deadline) {
   constexpr int64_t kToGiveWayMs = 1'000;
@@ -67,14 +68,14 @@ Status EndAutovacuums(postgres::Connection* connection, const LockHolders& holde
     ASSIGN_OR_RETURN(const auto settings, postgres::ReadSettings(connection));
     const int64_t wait_ms = std::min(std::max<int64_t>(deadline.remaining().count(), kUsefulWaitMs),
                                      NumberOf(settings, "deadlock_timeout") + kToGiveWayMs);
-    RETURN_IF_ERROR(
-        connection->Execute("BEGIN; SET LOCAL lock_timeout = " + std::to_string(wait_ms)));
+    RETURN_IF_ERROR(connection->Execute("SAVEPOINT autovacuum; SET LOCAL lock_timeout = " +
+                                        std::to_string(wait_ms)));
     Status locked =
         connection->Execute("LOCK TABLE ONLY " + holder.table + " IN SHARE UPDATE EXCLUSIVE MODE");
     // The role may have no right to an heir that is not written.
     const std::string sqlstate = connection->sqlstate();
     if (!locked.ok() && !IsLockTrouble(sqlstate) && sqlstate != "42501") return locked;
-    RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
+    RETURN_IF_ERROR(connection->Execute("ROLLBACK TO autovacuum; RELEASE autovacuum"));
   }
   return {};
 }
@@ -109,6 +110,11 @@ Status TableLocker::Take(const std::vector<TableLock>& locks) {
   for (const TableLock& lock : locks) {
     if (!std::ranges::contains(known_, lock)) known_.push_back(lock);
   }
+  // Not earlier in the attempt, which may take long enough for the next autovacuum to begin.
+  if (const auto deadline = std::exchange(unlocked_attempt_, std::nullopt)) {
+    ASSIGN_OR_RETURN(const LockHolders holders, FindLockHolders(connection_, known_));
+    RETURN_IF_ERROR(EndAutovacuums(connection_, holders, *deadline));
+  }
   ASSIGN_OR_RETURN(const auto settings, postgres::ReadSettings(connection_));
   const int64_t wait_ms =
       std::min<int64_t>(postgres::kBelowDeadlockMs, NumberOf(settings, "deadlock_timeout") / 4);
@@ -130,7 +136,7 @@ Status TableLocker::Retry(const client::Deadline& deadline,
   client::Backoff pause(client::Millis(250), client::Millis(2'000));
   for (bool first = true;; first = false) {
     ASSIGN_OR_RETURN(const LockHolders before, FindLockHolders(connection_, known_));
-    RETURN_IF_ERROR(EndAutovacuums(connection_, before, deadline));
+    unlocked_attempt_ = deadline;
     Status tried = attempt();
     if (tried.ok() || !IsLockTrouble(connection_->sqlstate())) return tried;
     RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,7 @@ class TableLocker {
  private:
   postgres::Connection* const connection_;
   std::vector<TableLock> known_;  // all that were asked for, in the order in which they are taken
+  std::optional<client::Deadline> unlocked_attempt_;  // Retry's, until the attempt's first Take
 };
 
 // The error that names a session which keeps even the readers out of a table.
