@@ -8,16 +8,19 @@ release's samples, tight limits, both warm copies, an archive, and a program of 
 The answers keep their meaning. Each site is Safe after the steps of docs/more/upgrade.md, which are taken from that
 page. So a change that asks more of an office fails here, until the page has its step.
 """
+import contextlib
 import datetime
 import glob
 import os
 import re
+import shutil
 import sys
 import tempfile
 import time
+from unittest import mock
 
 from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_sums
-from cluster import SOURCE, Awaited, main, wait_for
+from cluster import SOURCE, Awaited, main, run, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
 from printed import printed, text_of
@@ -56,6 +59,20 @@ def only_values_of(keys, answer):
     return {key: value if key in keys else None for key, value in answer.items()}
 
 
+@contextlib.contextmanager
+def debians_runtime():
+    """An earlier release packs the libraries that ldd names, and asks dpkg for their licences. So ldd must name
+    Debian's C++ runtime, with which that release was built, and not the one of our compiler."""
+    runtime = re.search(r"\S+/libstdc\+\+\.so\.6\.[\d.]+$", run("dpkg", "--listfiles", "libstdc++6").out, re.M)[0]
+    with tempfile.TemporaryDirectory(prefix="kembar-runtime-") as folder:
+        os.symlink(runtime, f"{folder}/libstdc++.so.6")
+        with open(f"{folder}/ldd", "w", encoding="utf-8") as script:
+            script.write(f'#!/bin/sh\nLD_LIBRARY_PATH={folder} exec {shutil.which("ldd")} "$@"\n')
+        os.chmod(f"{folder}/ldd", 0o755)
+        with mock.patch.dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"):
+            yield
+
+
 class SteadyReport(Application):
     """Each reload of its report brings all rows back. Lost ones would raise the note `deletions-unseen`."""
     seldom = [SELDOM[0].format(n=0), *SELDOM[1:]]
@@ -70,7 +87,8 @@ class OldOffice(OfficeTest):
         """Returns the installers and the source of a release."""
         source = self.enterContext(tempfile.TemporaryDirectory(prefix="kembar-source-"))
         unpack_source(COMMITS[version], source)
-        return super().make_packages(systems, source, programs_of(COMMITS[version])), source
+        with debians_runtime():
+            return super().make_packages(systems, source, programs_of(COMMITS[version])), source
 
     def make_packages(self, systems):
         self.shared = {**self.shared, NEW: super().make_packages(systems)}

@@ -26,7 +26,7 @@ ENABLED = ("kembard kembar-agent kembar-guard.timer kembar-notify.timer kembar-d
 # (github.com/redhat-plumbers/systemd-rhel7). Look there before you add one, and read in src/core/execute.c what it
 # does. PermissionsStartOnly is left out: there it lifts the user, but not the hidden folders.
 SYSTEMD_219 = {
-    "Unit": "Description Documentation Wants After ConditionPathExists",
+    "Unit": "Description Documentation Wants After RequiresMountsFor ConditionPathExists",
     "Service": "Type User SuccessExitStatus"
                " ExecStart ExecReload StandardOutput StandardError Restart RestartSec WatchdogSec"
                " TimeoutStartSec TimeoutStopSec LimitNOFILE Nice IOSchedulingClass UMask PrivateTmp ProtectSystem"
@@ -125,7 +125,7 @@ class PackageTest(unittest.TestCase):
         tebo.shell("cd /etc/kembar && kembar-certificates person tebo.go.id lama 20")
         for command in ("check", "status", "doctor"):
             warned = tebo.try_shell(f"kembarctl --tls-cert /etc/kembar/person-lama.pem {command}")
-            self.assertRegex(warned.out, ("ends" if command == "check" else "expires") + r"\s+in\s+(19|20)\s+days")
+            self.assertRegex(warned.out, r"expires\s+in\s+(19|20)\s+days")
         tebo.shell("cp /usr/share/doc/kembar-node/examples/notify.toml /etc/kembar")
         told = tebo.try_shell("kembar-notify --test")
         self.assertIn("e-mail to lpse@tebokab.go.id, kominfo@tebokab.go.id could not be delivered",

@@ -118,14 +118,15 @@ class CommitteeInBrowser(AttachmentsCase):
         self.assertNotIn("Rekonstruksi", self.look("found"))
         self.browser.follow("Pembangunan Jembatan Sungai Alai")
         package = self.look("package")
-        for words in ("Paket ini kekurangan 1 dokumen", "File 2026/penawaran 2.rhs tidak ada", CODE,
+        for words in ("Paket ini kekurangan 1 dokumen", "Dokumen 3 tidak ada", CODE,
                       "Download Dokumen Pemilihan"):
             self.assertIn(words, package)
         self.browser.follow("Cetak surat keterangan")
         self.look("statement")
         paper = self.print_page("statement")
-        for words in (CODE, "penawaran 2.rhs", hashlib.sha256(self.sent["2026/penawaran 1.rhs"]).hexdigest()):
+        for words in (CODE, "Dokumen 3", hashlib.sha256(self.sent["2026/penawaran 1.rhs"]).hexdigest()):
             self.assertIn(words, paper)
+        self.assertNotIn(".rhs", package + paper)
 
     def report(self, *args, language="en"):
         done = run(program("kembarctl"), "--node", self.cluster.addresses, "report", *args,

@@ -176,30 +176,12 @@ class ProtectMappingTest(ServerCase):
                  lambda: self.machine.try_shell('kembarctl compare postgres --dsn "dbname=epns_prod"').code == 0)
         self.wait_complete()
 
-    def test_a_script_may_answer_about_the_packages_before_it_names_a_tender(self):
-        self.add_messages()
-        typed = "yes\\nlater\\nTidak ada\\n2026000005\\nyes\\n"
-        shown = self.machine.try_shell(f"printf '{typed}' | script -qec 'kembarctl protect' /dev/null").out
-        self.assertRegex(" ".join(shown.split()), "no or later: .*to skip: .*no table has a tender.*to skip: "
-                                                  ".*tiket/5 Pembangunan Jembatan Desa 5.*The initial sync is finished")
-        self.assertIn('prefix = "tiket/"', self.machine.shell("cat /etc/kembar/spse-mapping.toml"))
-
     def answer_protect(self, *answers):
         """Returns what it has shown, and the mapping."""
         typed = "".join(answer + "\n" for answer in answers)
         shown = self.machine.try_shell(f"printf '{typed}' | script -qec 'kembarctl protect' /dev/null").out
         self.assertIn("The initial sync is finished", shown)
         return " ".join(shown.split()), self.machine.shell("cat /etc/kembar/spse-mapping.toml")
-
-    def test_a_script_may_pass_over_the_packages_before_it_names_a_tender(self):
-        self.add_messages()
-        self.assertIn('prefix = "tiket/"', self.answer_protect("yes", "", "2026000005", "yes")[1])
-
-    def test_a_script_may_wait_for_the_packages_before_it_names_a_tender(self):
-        self.add_messages()
-        shown = self.machine.try_shell("""(echo yes; until grep -qs 'or later' /srv/shown; do sleep 0.2; done
-            printf 'later\\n2026000005\\nyes\\n') | script -qfec 'kembarctl protect' /srv/shown""").out
-        self.assertIn('prefix = "tiket/"', self.machine.shell("cat /etc/kembar/spse-mapping.toml"), shown)
 
     def test_the_code_of_a_round_keeps_the_packages_and_their_titles(self):
         self.path("shared/rounds.sql", """

@@ -124,7 +124,7 @@ class EndAccessTest(unittest.TestCase):
         agree(tebo, REISSUE)
         agree(tebo, printed(RUNBOOK, "kembarctl rotate-keys *"), "tebo")
         self.assert_refused(keys, tebo, jambi)
-        self.assert_accepted([f"/mnt/tebo/etc/person-{name}.pem" for name in ("colleague", "agus")], tebo, jambi)
+        self.assert_accepted([f"/mnt/tebo/etc/person-{name}.pem" for name in ("colleague", "operator")], tebo, jambi)
         self.assert_office_is_well(tebo)
 
     def test_the_successor_is_recorded_and_renewed(self):

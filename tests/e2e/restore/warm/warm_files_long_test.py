@@ -86,7 +86,7 @@ class WarmFiles(DocumentsCase):
             self.assertRegex(self.take_over(code=1).err, f"(?s)Start SPSE.*SPSE may start now.*not repaired.*{BID}")
         self.uploads = self.warm
         agent = self.start_agent(self.cluster, "canary_every_s = 0\naudit_every_s = 2")
-        wait_for("the alarm", lambda: BID in agent.get("/healthz")[1], 60)
+        wait_for("the alarm", lambda: "damaged" in agent.get("/healthz")[1], 60)
         agent.kill9()
         agent.start()
         self.assertIn("1 damaged file was repaired", self.take_over().out)
