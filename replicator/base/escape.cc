@@ -88,21 +88,4 @@ std::string ShellWord(std::string_view text) {
   return word + "'";
 }
 
-std::string MarkdownBlock(std::string_view text) {
-  std::string body;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    body += PlainLine(text.substr(0, end)) + "\n";
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  size_t longest = 2;
-  size_t run = 0;
-  for (const char c : body) {
-    run = c == '`' ? run + 1 : 0;
-    longest = std::max(longest, run);
-  }
-  const std::string fence(longest + 1, '`');
-  return fence + "\n" + body + fence + "\n";
-}
-
 }  // namespace kembar

@@ -30,8 +30,4 @@ std::string SqlComment(std::string_view text);
 // program. A plain word stays as it is. The result is one line, and PlainLine does not change it.
 std::string ShellWord(std::string_view text);
 
-// A code block of Markdown with the lines of `text`, which ends with a line break. Its fence is
-// longer than any row of backticks in the text.
-std::string MarkdownBlock(std::string_view text);
-
 }  // namespace kembar

@@ -30,10 +30,5 @@ TEST(Escape, AShellWordExpandsNothing) {
   EXPECT_EQ(ShellWord("a\n'\\\xff"), R"($'a\012\047\134\377')");
 }
 
-TEST(Escape, MarkdownHasNoMarkup) {
-  EXPECT_EQ(MarkdownBlock("a\n\nb\n"), "```\na\n\nb\n```\n");
-  EXPECT_EQ(MarkdownBlock("````\r```"), "`````\n```` ```\n`````\n");
-}
-
 }  // namespace
 }  // namespace kembar
