@@ -232,7 +232,7 @@ Status NodeParts::MakeEngine() {
       engine.get(),
       std::vector<Fold*>{sources.get(), refused_writers.get(), package_counter.get(),
                          erasure_runner.get(), ledgers.get()},
-      CommitFollowerOptions{.needs_no_index = ledgers.get()});
+      CommitFollowerOptions{.needs_no_index = ledgers.get(), .needs_commit = erasure_runner.get()});
   blobs->OnStored([this](const std::string& log, std::span<const Digest> digests) {
     ledgers->OnStored(log, digests);
     runner->Stored(log, digests);

@@ -128,6 +128,23 @@ class CountAnswers final : public grpc::experimental::ServerInterceptorFactoryIn
   }
 };
 
+constexpr char kLocalKey[] = "kembar-local";
+
+class AskForLocal final : public grpc::experimental::ClientInterceptorFactoryInterface {
+  class Flag final : public grpc::experimental::Interceptor {
+    void Intercept(grpc::experimental::InterceptorBatchMethods* call) override {
+      using Hook = grpc::experimental::InterceptionHookPoints;
+      if (call->QueryInterceptionHookPoint(Hook::PRE_SEND_INITIAL_METADATA))
+        call->GetSendInitialMetadata()->emplace(kLocalKey, "1");
+      call->Proceed();
+    }
+  };
+  grpc::experimental::Interceptor* CreateClientInterceptor(
+      grpc::experimental::ClientRpcInfo* /*call*/) override {
+    return new Flag;
+  }
+};
+
 template <class Factory>
 std::vector<std::unique_ptr<Factory>> Counting() {
   std::vector<std::unique_ptr<Factory>> factories;
@@ -189,7 +206,7 @@ std::function<void(int fd)> TakeConnections(
 }
 
 std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_ms,
-                                       const std::optional<std::string>& institution) {
+                                       const std::optional<std::string>& institution, Sight sight) {
   grpc::ChannelArguments arguments;
   SetCommon([&arguments](const char* name, int value) { arguments.SetInt(name, value); });
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectMinMs);
@@ -204,9 +221,14 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_m
   arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, kServerName);
   arguments.SetMaxReceiveMessageSize(kMessageBytes);
   arguments.SetMaxSendMessageSize(kMessageBytes);
+  auto interceptors = Counting<grpc::experimental::ClientInterceptorFactoryInterface>();
+  if (sight == Sight::kLocal) interceptors.push_back(std::make_unique<AskForLocal>());
   return WithLateClose(grpc::experimental::CreateCustomChannelWithInterceptors(
-      address, MakeChannelCredentials(institution), arguments,
-      Counting<grpc::experimental::ClientInterceptorFactoryInterface>()));
+      address, MakeChannelCredentials(institution), arguments, std::move(interceptors)));
+}
+
+Sight SightOf(const grpc::ServerContextBase& call) {
+  return call.client_metadata().contains(kLocalKey) ? Sight::kLocal : Sight::kCommitted;
 }
 
 }  // namespace kembar

@@ -17,10 +17,13 @@
 #include <optional>
 #include <string>
 
+#include "replicator/log/sight.h"
+
 namespace grpc {
 class AuthMetadataProcessor;
 class Channel;
 class ServerBuilder;
+class ServerContextBase;
 }  // namespace grpc
 
 namespace kembar {
@@ -37,10 +40,14 @@ std::function<void(int fd)> TakeConnections(
     size_t buffer_bytes);
 
 // A channel to the server at `address`. It connects at its first use, and again after a failure.
-// One attempt may take `attempt_ms`. For `institution`, see MakeChannelCredentials.
+// One attempt may take `attempt_ms`. For `institution`, see MakeChannelCredentials. Each call
+// on the channel asks for `sight`.
 inline constexpr int kConnectAttemptMs = 5'000;
 std::shared_ptr<grpc::Channel> Connect(const std::string& address,
                                        int attempt_ms = kConnectAttemptMs,
-                                       const std::optional<std::string>& institution = {});
+                                       const std::optional<std::string>& institution = {},
+                                       Sight sight = Sight::kCommitted);
+// The sight that the caller has asked for.
+Sight SightOf(const grpc::ServerContextBase& call);
 
 }  // namespace kembar

@@ -219,15 +219,15 @@ void ExchangeRunner::Finish(uint64_t id, Result<uint32_t> result) {
 // ---- Ensure ------------------------------------------------------------------------------------
 
 uint64_t ExchangeRunner::Ensure(const std::string& log, std::vector<Digest> digests, Done done,
-                                uint64_t urgency, const blob::UploadClaim& claim) {
+                                uint64_t urgency, const blob::UploadClaim& claim, Sight sight) {
   MutexLock lock(&mutex_);
   const uint64_t id = next_id_++;
-  waiting_[id] = {.log = log, .done = std::move(done), .claim = claim};
+  waiting_[id] = {.log = log, .done = std::move(done), .claim = claim, .sight = sight};
   lock.Unlock();
   // Stop may have answered its waiters already. The job below then finds no entry, if it runs.
   if (stopping_) Finish(id, RunnerStopped());
-  workers_.Run([this, id, log, urgency, claim, digests = std::move(digests)] {
-    const Status begun = BeginEnsure(id, log, digests, urgency, claim);
+  workers_.Run([this, id, log, urgency, claim, sight, digests = std::move(digests)] {
+    const Status begun = BeginEnsure(id, log, digests, urgency, claim, sight);
     if (!begun.ok()) Finish(id, begun);
   });
   return id;
@@ -246,7 +246,7 @@ void ExchangeRunner::OfferAhead(const std::string& log, std::vector<Digest> dige
   loop_.After(kOfferAheadFor, [this, id] { GiveUp(id); });
 }
 
-Result<blob::EnsureChanged> ExchangeRunner::MirrorsOf(const std::string& log) const {
+Result<blob::EnsureChanged> ExchangeRunner::MirrorsOf(const std::string& log, Sight sight) const {
   ASSIGN_OR_RETURN(const auto statuses, engine_->ReadStatus(log));
   const ReplicaStatus& status = statuses.begin()->second;
   if (status.role != Role::kPrimary) {
@@ -254,6 +254,7 @@ Result<blob::EnsureChanged> ExchangeRunner::MirrorsOf(const std::string& log) co
                   Msg("node {} is not the primary of log {}", {options_.node, log}));
   }
   blob::EnsureChanged now{.need = status.control.config.RequiredMirrors()};
+  if (sight == Sight::kLocal && status.runs_ahead) now.need = 0;
   for (const PeerStatus& peer : status.peers) {
     if (peer.member) now.mirrors.push_back(peer.name);
   }
@@ -262,8 +263,8 @@ Result<blob::EnsureChanged> ExchangeRunner::MirrorsOf(const std::string& log) co
 
 Status ExchangeRunner::BeginEnsure(uint64_t id, const std::string& log,
                                    const std::vector<Digest>& digests, uint64_t urgency,
-                                   const blob::UploadClaim& claim) {
-  ASSIGN_OR_RETURN(const blob::EnsureChanged now, MirrorsOf(log));
+                                   const blob::UploadClaim& claim, Sight sight) {
+  ASSIGN_OR_RETURN(const blob::EnsureChanged now, MirrorsOf(log, sight));
   RETURN_IF_ERROR(blobs_->NoteAsked(log, digests, claim));
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, digests));
   if (!missing.empty()) {
@@ -297,12 +298,12 @@ void ExchangeRunner::GiveUp(uint64_t id) {
 
 // Updates who the log's mirrors are, so that no Ensure waits for one that has left.
 void ExchangeRunner::Refresh() {
-  std::map<std::string, std::vector<uint64_t>> ids;  // by log
+  std::map<std::pair<std::string, Sight>, std::vector<uint64_t>> ids;
   MutexLock lock(&mutex_);
-  for (const auto& [id, waiting] : waiting_) ids[waiting.log].push_back(id);
+  for (const auto& [id, waiting] : waiting_) ids[{waiting.log, waiting.sight}].push_back(id);
   lock.Unlock();
-  for (const auto& [log, of_log] : ids) {
-    const Result<blob::EnsureChanged> now = MirrorsOf(log);
+  for (const auto& [asked, of_log] : ids) {
+    const Result<blob::EnsureChanged> now = MirrorsOf(asked.first, asked.second);
     for (const uint64_t id : of_log) {
       if (now.ok()) {
         Post(blob::EnsureChanged{.id = id, .mirrors = now->mirrors, .need = now->need});

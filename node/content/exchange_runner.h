@@ -73,10 +73,11 @@ class ExchangeRunner {
   // is the number of sites that hold them. kNotPrimary: this node is not the log's primary.
   // kPrecondition: this node lacks some of them. kTimeout: GiveUp was called with the id that
   // Ensure returned; the message says which node lacks how many. With a claim it is kFull if that
-  // node has no space.
+  // node has no space. With Sight::kLocal, a primary that runs ahead needs no mirror.
   using Done = std::function<void(Result<uint32_t>)>;
   uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done,
-                  uint64_t urgency = 0, const blob::UploadClaim& claim = {});  // as in blob::Ensure
+                  uint64_t urgency = 0, const blob::UploadClaim& claim = {},  // as in blob::Ensure
+                  Sight sight = Sight::kCommitted);
   void GiveUp(uint64_t id);
   // Offers chunks that were just stored to the mirrors, so that they travel while more arrive.
   void OfferAhead(const std::string& log, std::vector<Digest> digests,
@@ -94,6 +95,7 @@ class ExchangeRunner {
     Done done;
     bool given_up = false;
     blob::UploadClaim claim = {};
+    Sight sight = Sight::kCommitted;
   };
 
   void Post(blob::Event event);
@@ -111,9 +113,9 @@ class ExchangeRunner {
 
   void Finish(uint64_t id, Result<uint32_t> result);
   // The log's mirrors, and how many of them are needed. kNotPrimary: only the primary knows them.
-  Result<blob::EnsureChanged> MirrorsOf(const std::string& log) const;
+  Result<blob::EnsureChanged> MirrorsOf(const std::string& log, Sight sight) const;
   Status BeginEnsure(uint64_t id, const std::string& log, const std::vector<Digest>& digests,
-                     uint64_t urgency, const blob::UploadClaim& claim);
+                     uint64_t urgency, const blob::UploadClaim& claim, Sight sight);
   void Refresh();
   void FetchSoon();
   void FetchMissing();

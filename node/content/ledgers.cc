@@ -278,7 +278,19 @@ Status DocumentLedgers::Take(const std::string& log, LedgerStep step) {
   ledger.Apply(step, missing);
   if (step.cut) ++logs_[log].cuts;
   logs_[log].saved_to = saved_to;
+  stepped_.NotifyAll();
   return {};
+}
+
+void DocumentLedgers::AwaitChecked(const std::string& log, uint64_t index) const {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+  MutexLock lock(&mutex_);
+  do {
+    // A ledger in doubt reads the whole log again, which takes long.
+    const auto own = logs_.find(log);
+    if (own == logs_.end() || own->second.doubted) return;
+    if (own->second.ledger.position().index >= index) return;
+  } while (stepped_.WaitUntil(&lock, until));
 }
 
 // ---- Chunks ------------------------------------------------------------------------------------
@@ -462,6 +474,29 @@ DocumentsHere DocumentLedgers::Documents(const std::string& log) const {
   here.damaged = own->second.damaged;
   here.erased = own->second.erased;
   return here;
+}
+
+std::vector<uint64_t> DocumentLedgers::HeldNowhere(const std::string& log,
+                                                   const std::string& primary) const {
+  const DocumentsHere here = Documents(log);
+  if (here.missing == nullptr || here.missing->empty() || here.damaged != nullptr ||
+      std::ranges::contains(blobs_->Damaged(), log, &blob::ChunkId::log))
+    return {};
+  PeerHoldings holdings = HoldingsOfPeers(log);
+  uint64_t last = here.checked_to;
+  {
+    const MutexLock lock(&mutex_);
+    for (auto peer = holdings.begin(); peer != holdings.end();)
+      peer = linked_.contains(peer->first) ? std::next(peer) : holdings.erase(peer);
+    if (linked_.contains(primary))
+      last = std::min(last, holdings.contains(primary) ? holdings[primary]->known_to : 0);
+  }
+  std::vector<uint64_t> absent;
+  for (const uint64_t index : *here.missing) {
+    const auto holds = [index](const auto& peer) { return peer.second->Holds(index); };
+    if (index <= last && std::ranges::none_of(holdings, holds)) absent.push_back(index);
+  }
+  return absent;
 }
 
 PeerHoldings DocumentLedgers::HoldingsOfPeers(const std::string& log) const {

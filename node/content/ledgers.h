@@ -103,8 +103,14 @@ class DocumentLedgers final : public Fold {
 
   // Returns which documents of the log are not whole here, and how far that was checked.
   DocumentsHere Documents(const std::string& log) const;
+  // Waits some seconds at most until the ledger has read the records up to `index`.
+  void AwaitChecked(const std::string& log, uint64_t index) const;
   PeerHoldings HoldingsOfPeers(
       const std::string& log) const;  // what the other nodes said about its documents
+
+  // The documents that neither this node nor a linked one has whole, ascending. What `primary` has
+  // not reported on yet, it has. There are none while anything of the log is damaged here.
+  std::vector<uint64_t> HeldNowhere(const std::string& log, const std::string& primary) const;
 
   // Returns the logs whose documents lack chunks here, sorted by name.
   std::vector<std::string> Lacking() const;
@@ -146,6 +152,7 @@ class DocumentLedgers final : public Fold {
 
   Mutex stepping_;  // held while a saved ledger changes; taken before mutex_
   mutable Mutex mutex_;
+  mutable CondVar stepped_;
   std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
   // What was said about logs that this node does not hold yet, by peer and by log.
   std::map<std::string, std::map<std::string, Holding>> early_ GUARDED_BY(mutex_);

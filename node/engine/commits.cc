@@ -5,10 +5,10 @@
 
 namespace kembar {
 
-uint64_t CommitTracker::CommitIndex(const std::string& log) const {
+CommitTracker::Reach CommitTracker::ReachOf(const std::string& log, Sight sight) const {
   const MutexLock lock(&commits_mutex_);
   const auto found = logs_.find(log);
-  return found == logs_.end() ? 0 : found->second.commit_index;
+  return found == logs_.end() ? Reach() : found->second.For(sight);
 }
 
 bool CommitTracker::Holds(const std::string& log) const {
@@ -33,11 +33,11 @@ std::vector<std::string> CommitTracker::LogsSince(uint64_t* seen) const {
 }
 
 uint64_t CommitTracker::WaitCommit(const std::string& log, uint64_t index,
-                                   std::function<void()> wake) {
+                                   std::function<void()> wake, Sight sight) {
   MutexLock lock(&commits_mutex_);
   const auto found = logs_.find(log);
-  if (!ended_ && found != logs_.end() && found->second.commit_index <= index) {
-    found->second.waits[++last_id_] = {index, std::move(wake)};
+  if (!ended_ && found != logs_.end() && found->second.For(sight).index <= index) {
+    found->second.waits[++last_id_] = {index, sight, std::move(wake)};
     return last_id_;
   }
   lock.Unlock();
@@ -50,15 +50,18 @@ void CommitTracker::CancelWait(uint64_t id) {
   for (auto& [name, log] : logs_) log.waits.erase(id);
 }
 
-void CommitTracker::Publish(const std::string& log, uint64_t commit_index) {
+void CommitTracker::Publish(const std::string& log, uint64_t commit_index, uint64_t local_index) {
   std::vector<Wait> over;
   MutexLock lock(&commits_mutex_);
   Log& known = logs_[log];
-  known.commit_index = commit_index;
+  const bool falls = local_index < known.local.index;
+  known.committed.index = commit_index;
+  known.local = {local_index, known.local.falls + (falls ? 1 : 0)};
   known.change = ++changes_;
   for (auto it = known.waits.begin(); it != known.waits.end();) {
     const auto wait = it++;
-    if (wait->second.index < commit_index)
+    const Sight sight = wait->second.sight;
+    if (wait->second.index < known.For(sight).index || (falls && sight == Sight::kLocal))
       over.push_back(std::move(known.waits.extract(wait).mapped()));
   }
   lock.Unlock();

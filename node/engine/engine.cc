@@ -328,6 +328,14 @@ void Engine::NoteLinkBusy(LinkBusy busy) {
   Post([this, busy = std::move(busy)](Now now) { pump_.NoteLinkBusy(busy, now); });
 }
 
+void Engine::NoteProtocol(PeerProtocol seen) {
+  Post([this, seen = std::move(seen)](Now now) { pump_.NoteProtocol(seen, now); });
+}
+
+void Engine::NoteCallerWaits(const std::string& log) {
+  Post([this, log](Now now) { pump_.Step(log, CallerWaits{}, now); });
+}
+
 bool Engine::IsStranger(const std::string& peer, const std::string& log) const {
   CHECK(loop_->IsCurrent());
   const Replica* const replica = pump_.Find(log);

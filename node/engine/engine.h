@@ -73,6 +73,8 @@ class Engine final : public CommitTracker, private PumpOwner {
   void PeerConnected(const std::string& peer) { SetConnected(peer, true); }
   void PeerDisconnected(const std::string& peer) { SetConnected(peer, false); }
   void NoteLinkBusy(LinkBusy busy);
+  void NoteProtocol(PeerProtocol seen);
+  void NoteCallerWaits(const std::string& log);  // see CallerWaits
   // `late_ms`: see Received.
   void PeerMessage(const std::string& peer, const std::string& log, Message message,
                    int64_t late_ms = 0);
@@ -131,7 +133,9 @@ class Engine final : public CommitTracker, private PumpOwner {
   }
   void OnWrites(std::vector<LogWrite> writes) override { writer_.Submit(std::move(writes)); }
   void OnRead(const std::string& log, ReadAndSend order) override { reader_.Submit(log, order); }
-  void OnCommit(const std::string& log, uint64_t index) override { Publish(log, index); }
+  void OnCommit(const std::string& log, uint64_t commit_index, uint64_t local_index) override {
+    Publish(log, commit_index, local_index);
+  }
   void OnReply(const std::string& log, const Reply& reply) override;
 
   const EngineOptions options_;

@@ -211,7 +211,7 @@ class StatementWriter : PageWording {
                     Msg("an outage must begin before it ends, and neither may be in the future"));
     }
     ASSIGN_OR_RETURN(Outage outage, StatedOutage(*access_.context.store, access_.log(),
-                                                 log_.commit_index, options_.from_us, end_us));
+                                                 log_.local_index(), options_.from_us, end_us));
     // Records that only this site holds prove nothing about the other one.
     outage.safe_until_us = std::min(outage.safe_until_us, verdict_.safe_until_us);
     for (const Outage& one : recorded) {
@@ -236,7 +236,7 @@ class StatementWriter : PageWording {
     ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage(recorded.outages));
     const Outage outage = found.value_or(Outage{.start_us = now_us,
                                                 .end_us = now_us,
-                                                .as_of = log_.commit_index,
+                                                .as_of = log_.local_index(),
                                                 .safe_until_us = verdict_.safe_until_us});
     constexpr const char* kCauses[] = {"not-recorded",   "mirror-behind", "mirror-silent",
                                        "primary-silent", "failover",      "incident",

@@ -66,7 +66,7 @@ void LastDrillAndAudit(const LogFacts& facts, const LogAccess* access, HtmlPage*
                 drill.time_us, drill.result == DrillResult::kPassed, page);
   if (access == nullptr || facts.sources.empty()) return;
   // Without a time to look back to, these are the newest audits of all sources.
-  const auto audits = ReadPastChecks(*access->context.store, access->log(), facts.commit_index,
+  const auto audits = ReadPastChecks(*access->context.store, access->log(), facts.local_index(),
                                      kAuditPrefix, /*since_us=*/INT64_MAX);
   if (!audits.ok()) return page->Paragraph(page->Say(FailurePattern(audits.status())));
   LastCheckLine(MsgPattern("Last comparison with SPSE: {}."),

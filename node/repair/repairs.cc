@@ -310,7 +310,7 @@ Status Repairs::Name(const std::string& name, Log* log) {
     if (std::ranges::any_of(package.needed.records, is_damaged)) packages.insert(package.package);
     return !stopping_;
   };
-  const InventoryScope scope{.log = name, .as_of = engine_->CommitIndex(name)};
+  const InventoryScope scope{.log = name, .as_of = engine_->LocalIndex(name)};
   Status needs = all.empty() ? Status() : ForEachPackage(*store_, scope, add_if_needing);
   packages.erase(kNoPackage);
   log->packages = std::move(packages);

@@ -37,7 +37,7 @@ const Methods kMethods[] = {
     // The hash of a record lets a caller test a guess of its content, so it needs the same right.
     {Right::kRead, "/kembar.v1.Tender/", {"Prove", "TreeProof"}},
     {Right::kRead, "/kembar.v1.Tender/", {"Space"}},  // it names files
-    {Right::kRead, "/kembar.v1.Blob/", {"Get", "FirstUses"}},
+    {Right::kRead, "/kembar.v1.Blob/", {"Get", "FirstUses", "NeverArrived"}},
     {Right::kRead, "/kembar.v1.Checkpoints/", {"Get"}},
     {Right::kAdminister, "/kembar.v1.Checkpoints/", {"RotateKeys", "Acknowledge"}},
     // A cancel only keeps data, so a person of the other site needs no grant for it.

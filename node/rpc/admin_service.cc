@@ -9,9 +9,11 @@
 #include <utility>
 
 #include "kembar/v1/admin.grpc.pb.h"
+#include "node/connection/connection.h"
 #include "node/connection/credentials.h"
 #include "node/rpc/dial_back.h"
 #include "node/rpc/hub_description.h"
+#include "node/rpc/log_description.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/own_people.h"
 #include "node/rpc/revocation_exchange.h"
@@ -22,6 +24,7 @@
 #include "node/service/mutex.h"
 #include "node/service/random.h"
 #include "node/signing/notary.h"
+#include "node/view/never_arrived.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/proof.h"
 #include "proto/wire/release.h"
@@ -39,38 +42,6 @@ using grpc::ServerContext;
 constexpr size_t kQuarantineReadBytes = size_t{256} << 10;
 constexpr std::chrono::seconds kOrderWait{30};  // for an order whose caller sets no deadline
 constexpr int64_t kPauseMsMax = 600'000;
-
-// Adds what the node knows about a log in addition to the status of its replica.
-void AddFacts(const LogFacts& in, v1::LogStatus* out) {
-  out->set_quarantines(in.quarantines);
-  out->set_stored_bytes(in.space.bytes);
-  out->set_quota_bytes(in.space.quota_bytes);
-  out->set_begun_us(in.drills.log_begun_us);
-  if (in.drills.last.time_us != 0) out->set_drill(EncodeDrill(in.drills.last));
-  for (const ArchiveReport& one : in.archives) out->add_archives(EncodeArchiveReport(one));
-  for (const SourceSeen& source : in.sources) {
-    v1::SourceStatus* to = out->add_sources();
-    to->set_source(ReadableText(source.source));
-    to->set_last_index(source.index);
-    to->set_last_time_us(source.time_us);
-    to->set_retired(source.retired);
-    to->set_place(source.place);
-    to->set_silent_ms(source.silent_ms);
-    for (const Alarm& alarm : source.alarms) to->add_troubles(ReadableText(AlarmText(alarm)));
-  }
-  out->set_home_site(ReadableText(in.office.original_site));
-  out->set_application_site(ReadableText(in.office.application));
-  out->set_takeover_after_incident(in.office.after_incident);
-  out->set_uncounted(in.uncounted);
-  if (!in.packages) return;
-  v1::PackageTotals* totals = out->mutable_packages();
-  totals->set_complete(in.packages->complete);
-  totals->set_incomplete(in.packages->incomplete);
-  totals->set_at_risk(in.packages->at_risk);
-  totals->set_unproven(in.packages->unproven);
-  totals->set_arriving(in.packages->arriving);
-  totals->set_outdated(in.packages->outdated);
-}
 
 void DescribeDocuments(const NodeState& state, const std::string& log, v1::DocumentsHeld* out) {
   if (!state.documents.contains(log)) return;
@@ -193,7 +164,9 @@ class AdminService final : public v1::Admin::Service {
     for (const auto& [log, known] : facts.logs) {
       v1::LogStatus* to = response->add_logs();
       ToProto(log, known, to);
-      AddFacts(known, to);
+      if (SightOf(*call) == Sight::kLocal) to->set_local_index(known.local_index());
+      if (request->awaits_primary()) NoteCallerWaits(*call, log, facts);
+      DescribeLog(known, to);
       ToProto(known.proof, to->mutable_proof());
       to->mutable_proof()->set_notified_us(facts.notified_us);
       DescribeDocuments(facts, log, to->mutable_documents());
@@ -265,6 +238,12 @@ class AdminService final : public v1::Admin::Service {
       DescribeDocuments(state, log, response->mutable_documents());
       if (!DescribeDamage(state, log, response->mutable_damage())) response->clear_damage();
       if (!reply.fence) return reply.status;
+      if (parts_.ledgers != nullptr) {
+        const auto absent =
+            NeverArrived(*engine_->store(), *parts_.ledgers, log, state.logs.at(log).primary);
+        // After an error, all missing documents stay a doubt.
+        if (absent.ok()) response->mutable_documents()->set_never_arrived(absent->size());
+      }
       const std::optional<LostEnd>& end = state.logs.at(log).lost_end;
       response->set_end_lost(end && !end->settled);
       const auto& held = reply.fence->held;
@@ -508,6 +487,15 @@ class AdminService final : public v1::Admin::Service {
              act == Act::kRemoval ? Msg(" --remove")
                                   : Msg("; --emergency goes on without him, and check is critical "
                                         "until he has used kembarctl acknowledge")}));
+  }
+
+  // A disk that has lost its newest writes must get them back from the mirror first.
+  void NoteCallerWaits(const ServerContext& call, const std::string& log,
+                       const NodeState& state) const {
+    const std::optional<LostEnd>& end = state.logs.at(log).lost_end;
+    if (state.from_memory || (end && !end->settled)) return;
+    if (gate_.Judge(*call.auth_context(), {.right = Right::kAppend, .log = log}).allowed)
+      engine_->NoteCallerWaits(log);
   }
 
   // Returns the status of the log `asked`, or of all logs on which the caller has this right.

@@ -5,8 +5,10 @@
 #include <string_view>
 
 #include "kembar/v1/blob.grpc.pb.h"
+#include "node/connection/connection.h"
 #include "node/content/chunks_to_erase.h"
 #include "node/rpc/services.h"
+#include "node/view/never_arrived.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
 #include "replicator/schema/carrier.h"
@@ -140,6 +142,22 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     });
   }
 
+  grpc::Status NeverArrived(grpc::ServerContext* call, const v1::ChunksRequest* request,
+                            v1::NeverArrivedResponse* response) override {
+    return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
+      if (parts.ledgers == nullptr) return Status();
+      ASSIGN_OR_RETURN(const auto statuses, parts.engine->ReadStatus(log));
+      const ReplicaStatus& status = statuses.at(log);
+      // A failover commits the last records of the lost primary, and the ledger follows.
+      parts.ledgers->AwaitChecked(log, std::min(status.control_index, status.commit_index));
+      ASSIGN_OR_RETURN(
+          const auto records,
+          kembar::NeverArrived(*parts.engine->store(), *parts.ledgers, log, status.primary));
+      response->mutable_indices()->Assign(records.begin(), records.end());
+      return Status();
+    });
+  }
+
   grpc::Status Needs(grpc::ServerContext* call, const v1::ChunksRequest* request,
                      v1::NeedsResponse* response) override {
     return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
@@ -181,8 +199,9 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       if (sites.ok()) call->response.set_sites(*sites);
       call->End(sites.status());
     };
-    const uint64_t id = parts.runner->Ensure(log, digests, answer, call->request.urgency(),
-                                             ClaimOf(call->context, call->request.claim()));
+    const uint64_t id =
+        parts.runner->Ensure(log, digests, answer, call->request.urgency(),
+                             ClaimOf(call->context, call->request.claim()), SightOf(call->context));
     call->Wait([this, id] { parts.runner->GiveUp(id); });
     return {};
   }

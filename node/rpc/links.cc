@@ -40,7 +40,10 @@ constexpr std::chrono::minutes kEndpointKept{30};
 
 Links::Links(RpcServer* server, LinkOptions options, Engine* engine)
     : options_(std::move(options)), server_(server), engine_(engine) {
-  for (const auto& [name, identity] : options_.known) peers_[name].identity = identity;
+  for (const auto& [name, identity] : options_.known) {
+    peers_[name].identity = identity;
+    engine_->NoteProtocol({name, identity.protocol});
+  }
   server->builder()->RegisterService(this);
   server->Serve<LinkStream>(this);
 }
@@ -226,7 +229,8 @@ Status Links::CheckHello(const LinkStream& stream, const v1::LinkHello& hello) c
 PeerIdentity Links::IdentityIn(const LinkStream& stream, const v1::LinkHello& hello) const {
   const Result<Identity> shown = stream.Certified();
   return {hello.node_uuid(), hello.created_us(),
-          shown.ok() ? shown->institution : peers_.at(hello.node()).identity.institution};
+          shown.ok() ? shown->institution : peers_.at(hello.node()).identity.institution,
+          ReleaseOf(hello).newest_protocol};
 }
 
 // A new identity is durable before anything is sent on the link. The loop does not wait for that.
@@ -264,6 +268,7 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
     return {Code::kUnavailable, Msg("another identity of node {} is being saved", {name})};
   }
   peer.release = ReleaseOf(hello);
+  engine_->NoteProtocol({name, now.protocol});
   peer.refused.clear();
   peer.logged.clear();
   if (peer.dialling == stream) peer.dialling.reset();

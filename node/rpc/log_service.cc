@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kembar/v1/log.grpc.pb.h"
+#include "node/connection/connection.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/services.h"
 #include "proto/wire/convert.h"
@@ -30,6 +31,14 @@ void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out
   out->set_sites(reply.sites);
   out->set_duplicate(reply.repeated != nullptr);
   out->set_position(position);
+  out->set_uncommitted(reply.uncommitted);
+}
+
+Result<AppendRequest> AppendOf(v1::AppendRequest* request, Sight of_call) {
+  AppendRequest append;
+  RETURN_IF_ERROR(FromProto(request, &append));
+  if (!request->await_commit()) append.sight = of_call;
+  return append;
 }
 
 struct LogService final : v1::Log::AsyncService {
@@ -43,8 +52,7 @@ struct LogService final : v1::Log::AsyncService {
     v1::AppendRequest& request = call->request;
     ASSIGN_OR_RETURN(const std::string log,
                      parts.gate->LogToAppend(call->context, request.log(), request.source()));
-    AppendRequest append;
-    RETURN_IF_ERROR(FromProto(&request, &append));
+    ASSIGN_OR_RETURN(AppendRequest append, AppendOf(&request, SightOf(call->context)));
     RETURN_IF_ERROR(parts.gate->CheckAuthors(call->context, log, append.source, append.drafts));
     const Ticket ticket = Submit(log, std::move(append), [call](const Reply& reply) {
       FillResponse(reply, call->request.position(), &call->response);
@@ -58,9 +66,9 @@ struct LogService final : v1::Log::AsyncService {
     ASSIGN_OR_RETURN(const std::string log,
                      parts.gate->Log(call->context, Right::kRead, call->request.log()));
     if (call->request.source().empty()) return {Code::kInvalid, Msg("source: must be named")};
-    workers.Run([call, log, engine = parts.engine] {
-      const auto last =
-          engine->store()->LastPosition(log, call->request.source(), engine->CommitIndex(log));
+    workers.Run([call, log, engine = parts.engine, sight = SightOf(call->context)] {
+      const auto last = engine->store()->LastPosition(log, call->request.source(),
+                                                      engine->ReachOf(log, sight).index);
       if (!last.ok()) return call->End(last.status());
       call->response.set_position(last->position);
       call->response.set_index(last->index);
@@ -102,7 +110,10 @@ class AppendStream final : public AsyncCall {
   void Request(void* tag) override {
     service_->RequestAppendStream(&context, &stream_, queue(), queue(), tag);
   }
-  void Begin() override { ReadMore(); }
+  void Begin() override {
+    sight_ = SightOf(context);
+    ReadMore();
+  }
   // Gives up all requests that have no answer yet.
   void OnCancel() override {
     ended_ = true;
@@ -159,8 +170,7 @@ class AppendStream final : public AsyncCall {
       ASSIGN_OR_RETURN(pending->log, service_->parts.gate->LogToAppend(context, request->log(),
                                                                        request->source()));
     }
-    AppendRequest append;
-    RETURN_IF_ERROR(FromProto(request, &append));
+    ASSIGN_OR_RETURN(AppendRequest append, AppendOf(request, sight_));
     RETURN_IF_ERROR(
         service_->parts.gate->CheckAuthors(context, pending->log, append.source, append.drafts));
     // Each request continues the one before it. If that one is refused, this one is refused too, so
@@ -233,6 +243,7 @@ class AppendStream final : public AsyncCall {
   LogService* const service_;
   Engine* const engine_ = service_->parts.engine;
   grpc::ServerAsyncReaderWriter<v1::AppendResponse, v1::AppendRequest> stream_{&context};
+  Sight sight_ = Sight::kCommitted;
   v1::AppendRequest request_;
   std::deque<Pending> pending_;
   size_t bytes_ = 0;  // the size of pending_
@@ -246,7 +257,7 @@ class AppendStream final : public AsyncCall {
   bool ended_ = false;
 };
 
-// Read and Watch send committed records in batches. A call waits for one
+// Read and Watch send the records that their caller may see, in batches. A call waits for one
 // thing at a time: for a commit, for a worker, for a write, or for the end of a pause.
 class ReadCall final : public AsyncCall {
  public:
@@ -259,6 +270,7 @@ class ReadCall final : public AsyncCall {
   }
   void Begin() override {
     next_ = std::max<uint64_t>(request_.from(), 1);
+    sight_ = SightOf(context);
     gathers_ = follow_ && context.client_metadata().contains(kGatherKey);
     if (gathers_) context.AddInitialMetadata(kGatherKey, "1");
     Continue(/*woken=*/false);
@@ -274,7 +286,12 @@ class ReadCall final : public AsyncCall {
     if (cancelled_) return;
     if (const Status allowed = Admit(); !allowed.ok()) return End(allowed);
     const uint64_t to = request_.to() == 0 ? UINT64_MAX : request_.to();
-    const uint64_t commit = engine_->CommitIndex(log_);
+    const Engine::Reach reach = engine_->ReachOf(log_, sight_);
+    if (std::exchange(falls_, reach.falls).value_or(reach.falls) != reach.falls) {
+      return End({Code::kUnavailable, Msg("this node is no longer the primary"),
+                  Msg("go on at another node")});
+    }
+    const uint64_t commit = reach.index;
     if (const uint64_t limit = std::min(to, commit); next_ <= limit) {
       AccessGate::NoteReading(context, log_);
       if (const auto few = Recent(limit, kLoopBytesMax); !few.empty()) {
@@ -287,8 +304,8 @@ class ReadCall final : public AsyncCall {
     // The engine wakes a call without a new record only when it stops.
     if (woken)
       return End({Code::kUnavailable, Msg("the node is stopping"), Msg("go on at another node")});
-    wait_id_ = engine_->WaitCommit(log_, next_ - 1,
-                                   Kept([this] { Later([this] { Continue(/*woken=*/true); }); }));
+    wait_id_ = engine_->WaitCommit(
+        log_, next_ - 1, Kept([this] { Later([this] { Continue(/*woken=*/true); }); }), sight_);
   }
 
   // This runs before each answer, because the caller may lose the right while it follows the log.
@@ -378,6 +395,8 @@ class ReadCall final : public AsyncCall {
   grpc::ServerAsyncWriter<v1::ReadResponse> writer_{&context};
   std::string log_;
   std::optional<std::shared_ptr<void>> entered_;  // counts this call
+  Sight sight_ = Sight::kCommitted;
+  std::optional<uint64_t> falls_;  // as in Engine::Reach
   uint64_t next_ = 1;
   uint64_t batch_first_ = 0;  // where the batch in memory with record next_ begins; 0: not known
   size_t batch_bytes_ = kFirstBatchBytes;

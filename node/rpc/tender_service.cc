@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The service Tender (tender.proto). replicator/content/inventory.h defines what a package is.
-// Answers contain only committed records, and "now" is fixed when a call begins.
+// Answers contain only the records of the caller's sight, and "now" is fixed when a call begins.
 #include <algorithm>
 #include <future>
 #include <optional>
 #include <utility>
 
 #include "kembar/v1/tender.grpc.pb.h"
+#include "node/connection/connection.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/proof_calls.h"
 #include "node/rpc/read_trace.h"
@@ -276,7 +277,7 @@ class TenderService final : public v1::Tender::Service {
   grpc::Status GetItem(grpc::ServerContext* call, const v1::GetItemRequest* request,
                        v1::GetItemResponse* response) override {
     return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
-      ASSIGN_OR_RETURN(const InventoryScope scope, Scope(log, request->as_of()));
+      ASSIGN_OR_RETURN(const InventoryScope scope, Scope(*call, log, request->as_of()));
       MarkAsJudged(response);
       ASSIGN_OR_RETURN(const ItemVersion version,
                        FindItem(store_, log, scope.as_of, request->package(), request->item()));
@@ -439,7 +440,7 @@ class TenderService final : public v1::Tender::Service {
                       grpc::ServerWriter<Response>* writer, const List& list) const {
     return parts_.gate->Serve(call, Right::kRead, request.log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const auto slot, parts_.gate->EnterStream(*call));
-      ASSIGN_OR_RETURN(const InventoryScope scope, Scope(log, request.as_of()));
+      ASSIGN_OR_RETURN(const InventoryScope scope, Scope(*call, log, request.as_of()));
       Answers<Response> answers(writer, parts_.entries_per_answer);
       return answers.Finish(list(scope, answers));
     });
@@ -450,26 +451,29 @@ class TenderService final : public v1::Tender::Service {
   Status AddArrivals(const Request& request, InventoryScope* scope) const {
     if (!request.with_arriving() || request.as_of().at_case() != v1::AsOf::AT_NOT_SET) return {};
     ASSIGN_OR_RETURN(const auto statuses, parts_.engine->ReadStatus(scope->log));
-    scope->waiting = WaitingPackages(store_, scope->log, statuses.at(scope->log), WallUs());
+    scope->waiting =
+        WaitingPackages(store_, scope->log, statuses.at(scope->log), WallUs(), scope->as_of);
     ASSIGN_OR_RETURN(scope->without_rows, PackagesWithoutRows(store_, scope->log, scope->as_of));
     ASSIGN_OR_RETURN(scope->arriving_after, ArrivingAfter(store_, scope->log, scope->as_of,
                                                           statuses.at(scope->log), WallUs()));
     return {};
   }
 
-  Result<InventoryScope> Scope(const std::string& log, const v1::AsOf& as_of) const {
+  Result<InventoryScope> Scope(const grpc::ServerContext& call, const std::string& log,
+                               const v1::AsOf& as_of) const {
     ASSIGN_OR_RETURN(const auto statuses, parts_.engine->ReadStatus(log));
     const ReplicaStatus& status = statuses.at(log);
+    const uint64_t last = status.IndexFor(SightOf(call));
     const DocumentLedgers* const ledgers = parts_.ledgers;
     InventoryScope scope{
         .log = log,
-        .as_of = as_of.has_index() ? as_of.index() : status.commit_index,
+        .as_of = as_of.has_index() ? as_of.index() : last,
         .others = OtherSitesOf(status, ledgers ? ledgers->HoldingsOfPeers(log) : PeerHoldings()),
         .documents = ledgers ? ledgers->Documents(log) : DocumentsHere()};
-    if (scope.as_of > status.commit_index) {
+    if (scope.as_of > last) {
       return Status(Code::kGap,
                     Msg("as_of: index {} of log {} is not committed here, only up to {}",
-                        {scope.as_of, log, status.commit_index}));
+                        {scope.as_of, log, last}));
     }
     if (as_of.has_time_us()) {
       ASSIGN_OR_RETURN(scope.as_of, IndexAtTime(store_, log, scope.as_of, as_of.time_us()));

@@ -16,11 +16,12 @@ struct PeerConfig {
   bool operator==(const PeerConfig&) const = default;
 };
 
-// The identity of a node's data directory.
+// The identity of a node's data directory, and what that node said when it was last linked.
 struct PeerIdentity {
   std::string uuid;
   int64_t created_us = 0;   // wall clock when the directory was created
   std::string institution;  // the one that the node's certificate names; empty: it has none
+  uint32_t protocol = 0;    // the newest one that it speaks; 0: not known
   bool operator==(const PeerIdentity&) const = default;
 };
 

@@ -18,6 +18,7 @@ namespace {
 namespace fs = std::filesystem;
 
 const std::string kPeerPrefix = "peer:";
+const std::string kPeerProtocolPrefix = "peer-protocol:";
 
 // The families of the log's database in which a log takes up space.
 const Families kRecordFamilies = {Family::kLog, Family::kQuarantine};
@@ -203,6 +204,12 @@ Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
     peers.emplace(scan.rest(), std::move(identity));
   }
   RETURN_IF_ERROR(scan.status());
+  PrefixScan protocols(*db_, Family::kMeta, keys::NodeKey(kPeerProtocolPrefix));
+  for (protocols.SeekToFirst(); protocols.Valid(); protocols.Next()) {
+    if (!ReadNumber(protocols.value(), &peers[std::string(protocols.rest())].protocol))
+      return DamagedLog(Msg("the identity of a peer is malformed"));
+  }
+  RETURN_IF_ERROR(protocols.status());
   return peers;
 }
 
@@ -210,6 +217,8 @@ Status RocksStore::SavePeer(const std::string& name, const PeerIdentity& identit
   rocksdb::WriteBatch batch;
   batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerPrefix + name),
             std::to_string(identity.created_us) + " " + identity.uuid + " " + identity.institution);
+  batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerProtocolPrefix + name),
+            std::to_string(identity.protocol));
   return db_->Write(&batch).Prepend(Msg("write the identity of peer {}", {name}));
 }
 

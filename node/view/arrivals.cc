@@ -90,9 +90,10 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
   if (lost || as_of == 0) return kNothingArrives;
   ASSIGN_OR_RETURN(const auto reports, DocumentReports(store, log, as_of));
   if (reports.empty()) return kNothingArrives;
-  // While the primary commits nothing, a capture cannot report. So its silence counts only up to
-  // the last record.
-  if (status.role == Role::kPrimary && status.state == LogState::kStalled) {
+  // While the primary commits nothing, no report of a capture is seen, unless it runs ahead. So a
+  // capture's silence counts only up to the last record.
+  const bool sees_reports = status.runs_ahead && as_of > status.commit_index;
+  if (status.role == Role::kPrimary && status.state == LogState::kStalled && !sees_reports) {
     const Result<Record> last = ReadRecord(store, log, as_of);
     if (last.status().code() == Code::kCorrupt) return kNothingArrives;
     RETURN_IF_ERROR(last.status());
@@ -141,9 +142,9 @@ Result<PackageNames> PackagesWithoutRows(const Store& store, const std::string& 
 }
 
 PackageNames WaitingPackages(const Store& store, const std::string& log,
-                             const ReplicaStatus& status, int64_t now_us) {
+                             const ReplicaStatus& status, int64_t now_us, uint64_t seen) {
   PackageNames names;
-  uint64_t next = status.commit_index + 1;
+  uint64_t next = std::max(status.commit_index, seen) + 1;
   if (status.role == Role::kMirror || next > status.durable_index) return names;
   // The first read takes only the oldest uncommitted record, which is usually too young to matter.
   for (const uint64_t last : {next, status.durable_index}) {

@@ -24,11 +24,11 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
 Result<PackageNames> PackagesWithoutRows(const Store& store, const std::string& log,
                                          uint64_t as_of);
 
-// Returns the value of InventoryScope::waiting: the packages with a record that has been
-// uncommitted for ten seconds. Nothing waits at a mirror, because its records came from another
-// site. It reads one record at most in daily work, and about 4 MB otherwise. What it does not read
-// may concern any package.
+// Returns the value of InventoryScope::waiting: the packages with a record after `seen` that has
+// been uncommitted for ten seconds. Nothing waits at a mirror, because its records came from
+// another site. It reads one record at most in daily work, and about 4 MB otherwise. What it does
+// not read may concern any package.
 PackageNames WaitingPackages(const Store& store, const std::string& log,
-                             const ReplicaStatus& status, int64_t now_us);
+                             const ReplicaStatus& status, int64_t now_us, uint64_t seen = 0);
 
 }  // namespace kembar

@@ -40,26 +40,27 @@ LogReadContext PackageCatalog::ReadContext(const std::string& log,
                                            const ReplicaStatus& status) const {
   LogReadContext context{.store = engine_->store(),
                          .scope = {.log = log,
-                                   .as_of = status.commit_index,
+                                   .as_of = status.local_index(),
                                    .others = OtherSitesOf(status, ledgers_->HoldingsOfPeers(log)),
                                    .documents = ledgers_->Documents(log)},
                          .node = node_,
                          .certified = certified_,
                          .summaries = summaries_};
   const Result<uint64_t> after =
-      ArrivingAfter(*context.store, log, status.commit_index, status, WallUs());
+      ArrivingAfter(*context.store, log, status.local_index(), status, WallUs());
   if (after.ok()) {
     context.scope.arriving_after = *after;
   } else {
     LogWarning("arrivals_unknown log={} error=\"{}\"", log, after.status().ToString());
   }
-  Result<PackageNames> doubted = PackagesWithoutRows(*context.store, log, status.commit_index);
+  Result<PackageNames> doubted = PackagesWithoutRows(*context.store, log, status.local_index());
   if (doubted.ok()) {
     context.scope.without_rows = *std::move(doubted);
   } else {
     LogWarning("doubts_unknown log={} error=\"{}\"", log, doubted.status().ToString());
   }
-  context.scope.waiting = WaitingPackages(*context.store, log, status, WallUs());
+  context.scope.waiting =
+      WaitingPackages(*context.store, log, status, WallUs(), context.scope.as_of);
   if (status.role == Role::kMirror) context.others = {status.primary};
   for (const PeerStatus& peer : status.peers) {
     if (peer.member && status.role != Role::kMirror) context.others.push_back(peer.name);
@@ -72,7 +73,7 @@ Result<std::optional<Account>> PackageCatalog::AccountOf(const std::string& log,
   if (!engine_->Holds(log)) return std::optional<Account>();
   ASSIGN_OR_RETURN(auto statuses, engine_->ReadStatus(log));
   return ReadAccount({.store = engine_->store(),
-                      .scope = {.log = log, .as_of = statuses[log].commit_index},
+                      .scope = {.log = log, .as_of = statuses[log].local_index()},
                       .node = node_,
                       .certified = certified_},
                      name);

@@ -63,7 +63,7 @@ void CountMarks::Add(const RecordView& record) {
   }
 }
 
-bool CountInputs::FollowerLags() const { return commit_index > scope.as_of + kRecordsUnderWayMax; }
+bool CountInputs::FollowerLags() const { return local_index > scope.as_of + kRecordsUnderWayMax; }
 
 bool CountInputs::IsLevel() const {
   if (!scope.waiting.empty()) return false;
@@ -84,7 +84,7 @@ bool CountInputs::IsFarBehind() const {
   if (catches_up || FollowerLags()) return true;
   if (missing != nullptr && missing->size() > kDocumentsUnderWayMax) return true;
   const auto keeps_up = [this](const SiteHolds& site) {
-    return site.records_to + kRecordsUnderWayMax >= commit_index &&
+    return site.records_to + kRecordsUnderWayMax >= local_index &&
            (site.documents == nullptr ? marks.document == 0
                                       : site.documents->missing.size() <= kDocumentsUnderWayMax);
   };

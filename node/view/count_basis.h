@@ -32,10 +32,10 @@ struct CountMarks {
 struct CountInputs {
   InventoryScope scope;  // as of the last record that the counter was given
   CountMarks marks;
-  uint64_t commit_index = 0;
+  uint64_t local_index = 0;
   bool catches_up = false;  // this node is a mirror that fetches records
 
-  // Whether the counter has not been given many committed records yet.
+  // Whether the counter has not been given many records yet.
   bool FollowerLags() const;
   // Whether this site and enough others hold all records and documents that matter.
   bool IsLevel() const;

@@ -120,26 +120,28 @@ bool CommitFollower::YieldsToCatchUp(const std::string& log, uint64_t commit) {
 
 // Gives the next records of a log to the folds. Returns true if more can be read at once.
 Result<bool> CommitFollower::Turn(const std::string& log, bool compare) {
-  const uint64_t commit = engine_->CommitIndex(log);
+  const uint64_t commit = engine_->CommitIndex(log), local = engine_->LocalIndex(log);
   if (YieldsToCatchUp(log, commit)) {
     due_.try_emplace(log, compare);
     return false;
   }
-  std::map<uint64_t, std::vector<Fold*>> positions;
+  std::map<std::pair<uint64_t, uint64_t>, std::vector<Fold*>> ways;  // by their start and end
   Status failed;  // the error of one fold; the others go on
   const bool indexed = engine_->store()->CheckIndexed(log).ok();
   if (!indexed) due_.try_emplace(log, false);
   for (Fold* fold : folds_) {
     if (!indexed && fold != options_.needs_no_index) continue;
-    const Result<uint64_t> position = PositionOf(fold, log, commit, compare);
-    if (position.ok()) positions[*position].push_back(fold);
+    const uint64_t last = fold == options_.needs_commit ? commit : local;
+    const Result<uint64_t> position = PositionOf(fold, log, last, compare);
+    if (position.ok()) ways[{*position, last}].push_back(fold);
     if (!position.ok()) failed = position.status();
   }
   bool more = false;
   bool waits = false;
-  for (const auto& [position, folds] : positions) {
-    if (position >= commit) continue;
-    const Result<std::vector<SharedBatch>> batches = Read(log, position + 1, commit);
+  for (const auto& [way, folds] : ways) {
+    const auto [position, last] = way;
+    if (position >= last) continue;
+    const Result<std::vector<SharedBatch>> batches = Read(log, position + 1, last);
     if (batches.status().code() == Code::kNotFound) {  // the log has just been truncated
       due_.try_emplace(log, false);
       return false;
@@ -160,7 +162,7 @@ Result<bool> CommitFollower::Turn(const std::string& log, bool compare) {
       }
       Status applied = fold->Apply(log, records, end);
       if (applied.ok()) {
-        more = more || end.index < commit;
+        more = more || end.index < last;
       } else if (applied.code() == Code::kUnavailable) {
         waits = true;
       } else {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// follower.h — the thread that reads the committed records of each log once and gives them to all
-// folds (replicator/log/fold.h).
+// follower.h — the thread that reads the records of each log once, up to its local index, and gives
+// them to all folds (replicator/log/fold.h).
 //
 // Folds that have reached the same record share one read. A fold that is further behind is served
 // separately until it has caught up. When a log was truncated, its folds are rewound. A damaged
@@ -36,6 +36,7 @@ struct CommitFollowerOptions {
   int64_t compare_ms = 10'000;
   size_t read_bytes = size_t{4} << 20;   // bytes of records that are given to a fold at once
   const Fold* needs_no_index = nullptr;  // this fold goes on while an index is being made
+  const Fold* needs_commit = nullptr;    // this fold gets only committed records
 };
 
 class CommitFollower {

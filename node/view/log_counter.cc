@@ -103,7 +103,7 @@ Result<std::optional<LogCount>> LogCounter::Count(const ReplicaStatus& status, C
   }
   const bool reloads = changes.base != Base::kMemory;
   InventoryScope& scope = inputs.scope;
-  scope.waiting = WaitingPackages(store_, scope.log, status, WallUs());
+  scope.waiting = WaitingPackages(store_, scope.log, status, WallUs(), status.local_index());
   scope.without_rows = judged_.without_rows;
   const PackageRules rules_before = rules_;
   if (reloads || scope.as_of != judged_.as_of) {

@@ -63,7 +63,7 @@ class OutageFinder {
     RETURN_IF_ERROR(FindGaps(recording));
     RETURN_IF_ERROR(FindIncidents());
     for (Outage& one : seen) {
-      one.as_of = std::min(one.as_of, facts_.commit_index);  // records may have gone to quarantine
+      one.as_of = std::min(one.as_of, facts_.local_index());  // records may have gone to quarantine
       if (one.cause == OutageCause::kPrimarySilent && one.lasts())
         one.left_at = facts_.commit_index;
       found_.push_back(std::move(one));
@@ -241,7 +241,7 @@ class OutageFinder {
   Status FindIncidents() {
     IncidentRegistry takeover_history;
     const ItemQuery query{
-        .package = kNoPackage, .item_prefix = kIncidentItems, .as_of = facts_.commit_index};
+        .package = kNoPackage, .item_prefix = kIncidentItems, .as_of = facts_.local_index()};
     RETURN_IF_ERROR(ForEachRecord(store_, log_, query, [&takeover_history](const Record& record) {
       if (record.kind == RecordKind::kPut)
         takeover_history.Take(record.item, record.payload, record.index, RecordTime(record),

@@ -197,7 +197,7 @@ CountInputs PackageCounter::InputsOf(const std::string& name, const ReplicaStatu
                 .documents = options_.documents ? options_.documents(name) : DocumentsHere(),
                 .mark_lacks = true},
       .marks = marks,
-      .commit_index = status.commit_index,
+      .local_index = status.local_index(),
       .catches_up = status.role == Role::kMirror && status.state == LogState::kCatchingUp};
 }
 
@@ -349,7 +349,8 @@ Result<std::optional<LogCount>> PackageCounter::Count(const std::string& name, R
   // The first call sets it, and only a truncation lowers it later.
   log->first_end = std::min(log->first_end, status.durable_index);
   const Applied position = log->changes.applied;
-  if (uncounted_.contains(name) && position.index < std::min(log->first_end, status.commit_index)) {
+  if (uncounted_.contains(name) &&
+      position.index < std::min(log->first_end, status.local_index())) {
     return std::optional<LogCount>();  // the follower is still reading it
   }
   // The count takes the changes away, and the follower collects the next ones meanwhile. If it
@@ -361,7 +362,7 @@ Result<std::optional<LogCount>> PackageCounter::Count(const std::string& name, R
       std::max(kLoosePauseFactor, kLoosePauseFactorOfALog * std::ssize(logs_));
   lock.Unlock();
   // An older status would not say yet that other sites hold what has changed.
-  if (status.commit_index < position.index) {
+  if (status.local_index() < position.index) {
     ASSIGN_OR_RETURN(auto fresh, engine_->ReadStatus(name));
     status = std::move(fresh.at(name));
   }

@@ -162,13 +162,13 @@ Result<std::optional<RecordingGap>> RecordingHistory::LatestGap(const Store& sto
                                                                 const std::string& log,
                                                                 const LogFacts& facts,
                                                                 const GapQuery& query) {
-  ASSIGN_OR_RETURN(Progress end, ReadProgress(store, log, query.source, facts.commit_index));
+  ASSIGN_OR_RETURN(Progress end, ReadProgress(store, log, query.source, facts.local_index()));
   if (end.index == 0) return std::optional<RecordingGap>();
   const auto capture = std::ranges::find(facts.proof.captures, query.source, &PartProof::name);
   if (capture == facts.proof.captures.end()) {  // it has held the recovery point until it retired
     const std::string item = kRetiredPrefix + query.source;
     const ItemRange range{
-        .package = kNoPackage, .item_prefix = item, .as_of = facts.commit_index, .brief = true};
+        .package = kNoPackage, .item_prefix = item, .as_of = facts.local_index(), .brief = true};
     RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& retired) {
       if (retired.item == item && retired.index > end.index) end = {retired.index, retired.time_us};
       return Visit::kStop;
@@ -176,7 +176,7 @@ Result<std::optional<RecordingGap>> RecordingHistory::LatestGap(const Store& sto
   } else if (RecordingStateOf(*capture) == RecordingState::kInterrupted ||
              std::ranges::any_of(query.failovers,
                                  [&end](uint64_t last) { return end.index <= last; })) {
-    return Search(store, log, query).OpenGap(facts.commit_index + 1);
+    return Search(store, log, query).OpenGap(facts.local_index() + 1);
   }
   // Committed records are cut off only for another primary's, and then they go to quarantine.
   const std::string history = facts.control.log_uuid + "/" + std::to_string(facts.epoch) + "/" +

@@ -218,12 +218,13 @@ class RecoveryPoints::Prover {
       ASSIGN_OR_RETURN(until_us_, UntilAt(needed_));
     }
 
+    RETURN_IF_ERROR(FindGivenUp());
     const DocumentsHere& here = node_.here;
     Holding own{.known_to = here.checked_to};
-    // WholeUpTo needs only the first missing document. The true count is set below.
-    if (here.missing != nullptr && !here.missing->empty()) own.missing = {*here.missing->begin()};
+    // WholeUpTo needs only the first awaited document. The true count is set below.
+    if (here.missing != nullptr) own.missing = FirstAwaited(*here.missing);
     const bool primary = facts_->role == Role::kPrimary;
-    RETURN_IF_ERROR(AddSite(node_.node, facts_->commit_index, own, facts_->in_sync_ms_ago));
+    RETURN_IF_ERROR(AddSite(node_.node, facts_->local_index(), own, facts_->in_sync_ms_ago));
     proof_.sites.back().missing_documents = here.missing == nullptr ? 0 : here.missing->size();
     if (!primary && !facts_->primary.empty() && facts_->primary != node_.node) {
       RETURN_IF_ERROR(AddSite(facts_->primary, facts_->commit_index, HoldingOfSite(facts_->primary),
@@ -240,6 +241,31 @@ class RecoveryPoints::Prover {
   const Holding& HoldingOfSite(const std::string& site) const {
     const auto holdings = node_.holdings.find(site);
     return holdings == node_.holdings.end() ? no_holding_ : *holdings->second;
+  }
+
+  // Contents that never arrived from an earlier primary are given up as soon as the captures have a
+  // recovery point after that failover: the agent has then compared the log with its folder.
+  Status FindGivenUp() {
+    if (node_.never_arrived.empty() || proof_.captures.empty()) return {};
+    const auto& epochs = facts_->history.entries();
+    for (const auto& [before, epoch] : epochs | std::views::pairwise | std::views::reverse) {
+      if (SamePrimary(before.epoch, epoch.epoch)) continue;
+      ASSIGN_OR_RETURN(const auto first, ReadIfWhole(store_, log_, epoch.first_index));
+      if (!first || RecordTime(*first) >= until_us_) continue;
+      given_up_before_ = epoch.first_index;
+      break;
+    }
+    return {};
+  }
+
+  // The first of these missing documents that is not given up, if there is one.
+  template <class Indices>
+  std::vector<uint64_t> FirstAwaited(const Indices& missing) const {
+    for (const uint64_t index : missing) {
+      if (index >= given_up_before_ || !std::ranges::binary_search(node_.never_arrived, index))
+        return {index};
+    }
+    return {};
   }
 
   // By how much the clock of a site differed from this one when the two were last linked.
@@ -297,7 +323,7 @@ class RecoveryPoints::Prover {
     if (!source.source.starts_with(kDocumentsSources) ||
         !SamePrimary(epochs.EpochOf(source.index), epochs.LastEpoch()))
       return;
-    const bool flows = TakesRecords(facts_->state);
+    const bool flows = TakesRecords(facts_->state) || facts_->runs_ahead;
     capture->backlog = report.backlog.Aged(source.silent_ms, flows);
     capture->stalled = !capture->backlog.moving && (!capture->fresh || report.backlog.bytes != 0);
     if (flows) capture->waits_for = report.waits_for;
@@ -323,7 +349,8 @@ class RecoveryPoints::Prover {
   // shortly after it has got their records. Other records need no such check.
   Result<uint64_t> WholeUpTo(uint64_t records, const Holding& documents) const {
     records = std::min(records, needed_);
-    if (!documents.missing.empty()) return std::min(records, documents.missing.front() - 1);
+    if (const std::vector<uint64_t> first = FirstAwaited(documents.missing); !first.empty())
+      return std::min(records, first.front() - 1);
     uint64_t whole = std::min(records, documents.known_to);
     if (records - whole > kUncheckedRecordsMax) return whole;
     for (; whole < records; ++whole) {
@@ -383,6 +410,7 @@ class RecoveryPoints::Prover {
   int64_t until_us_ = INT64_MAX;  // the recovery point of a site with the records up to needed_
   // The newest report of any capture, or without captures the last record with data.
   uint64_t needed_ = 0;
+  uint64_t given_up_before_ = 0;  // see FindGivenUp
   int64_t departed_us_ = 0;   // the latest of all captures
   bool clock_ahead_ = false;  // a report had a time that had not come yet
 };

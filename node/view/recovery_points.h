@@ -12,6 +12,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/service/mutex.h"
 #include "replicator/content/ledger.h"
@@ -37,6 +38,7 @@ struct RecoveryPointFacts {
   PeerHoldings holdings = {};
   std::map<std::string, int64_t> clocks_apart_ms = {};
   int64_t uptime_ms = INT64_MAX;
+  std::vector<uint64_t> never_arrived = {};  // see never_arrived.h
 };
 
 // Remembers what it has read, so that the status of a log at rest needs no read from the store.

@@ -375,8 +375,8 @@ Status SourceTracker::Describe(const std::string& log, LogFacts* facts, StatusTi
   std::optional<Log> state = CopyOf(log);
   if (!state) {
     // The follower has not come to this log yet. Acknowledged alarms must not return meanwhile.
-    ASSIGN_OR_RETURN(state, Read(log, facts->commit_index));
-    state->applied.index = facts->commit_index;
+    ASSIGN_OR_RETURN(state, Read(log, facts->local_index()));
+    state->applied.index = facts->local_index();
     // Nor may the log seem to have no captures.
     facts->sources.clear();
     for (const auto& [name, source] : state->sources) {
@@ -386,9 +386,9 @@ Status SourceTracker::Describe(const std::string& log, LogFacts* facts, StatusTi
     FitSources(&facts->sources);
   }
   facts->drills = DrillsOfMembers(state->drills, *facts);
-  // The page's history reads up to the commit index, which the follower may not have reached.
+  // The page's history reads up to the local index, which the follower may not have reached.
   ASSIGN_OR_RETURN(facts->drills.last, CountingDrillAt(*store_, log, state->drill_history,
-                                                       state->applied.index, facts->commit_index));
+                                                       state->applied.index, facts->local_index()));
   facts->proof.standbys = StandbysOf(*state);
   facts->archives.assign_range(std::views::values(state->archives));
   return AddAcknowledged(log, *state, facts);

@@ -12,14 +12,14 @@ namespace kembar {
 namespace {
 
 // What was collected about a log, if it still holds. Committed records are cut off only in a new
-// epoch, or by an order that lowers the commit index.
+// epoch, or by an order that lowers the local index.
 const LogFacts* CachedFactsOf(const NodeFacts& cached, const std::string& log,
                               const ReplicaStatus& now) {
   const auto found = cached.logs.find(log);
   if (found == cached.logs.end()) return nullptr;
   const LogFacts& then = found->second;
   const bool holds = then.control.log_uuid == now.control.log_uuid && then.epoch == now.epoch &&
-                     then.commit_index <= now.commit_index;
+                     then.local_index() <= now.local_index();
   return holds ? &then : nullptr;
 }
 

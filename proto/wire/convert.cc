@@ -58,7 +58,7 @@ Status FromProto(v1::AppendRequest* request, AppendRequest* out) {
     return {Code::kInvalid,
             Msg("more: only a message of AppendStream may have it, with at most 1,023 requests")};
   }
-  *out = {.source = in.source(), .position = in.position()};
+  *out = {.source = in.source(), .position = in.position(), .epoch = in.epoch()};
   if (in.has_after_position()) out->after_position = in.after_position();
   if (in.has_after_position() && in.after_position() >= in.position()) {
     return {Code::kInvalid, Msg("after_position: must be below position")};

@@ -12,6 +12,7 @@
 #include "replicator/core/enough.h"
 #include "replicator/core/message.h"
 #include "replicator/log/control.h"
+#include "replicator/log/sight.h"
 #include "replicator/log/store.h"
 
 namespace kembar {
@@ -33,6 +34,16 @@ struct AppendRequest {
   // skipped. If it is not set, any position above the last one is accepted.
   std::optional<uint64_t> after_position;
   std::vector<Draft> drafts;  // one atomic batch, at least one, each validated by the owner
+  Sight sight = Sight::kCommitted;  // it is answered when this index has reached it
+  uint64_t epoch = 0;               // it is refused in any other epoch; 0: in none
+};
+// A caller with Sight::kLocal searches for the primary. The owner passes that on only if its disk
+// has lost no writes.
+struct CallerWaits {};
+// The newest protocol that a peer spoke when it was last linked, also before a restart.
+struct PeerProtocol {
+  std::string peer;
+  uint32_t protocol = 0;
 };
 struct Connected {
   std::string peer;
@@ -129,9 +140,10 @@ struct RemoveLog {
   Digest root{};
 };
 
-using Event = std::variant<AppendRequest, Connected, Disconnected, Received, LinkBusy, Persisted,
-                           ReadDone, Tick, DiskSpace, CreateLog, FenceRequest, PromoteRequest,
-                           PauseAppends, ChangeConfig, AppendNote, RepairRequest>;
+using Event =
+    std::variant<AppendRequest, Connected, Disconnected, Received, LinkBusy, Persisted, ReadDone,
+                 Tick, DiskSpace, CreateLog, FenceRequest, PromoteRequest, PauseAppends,
+                 ChangeConfig, AppendNote, RepairRequest, CallerWaits, PeerProtocol>;
 
 // ---- Actions -----------------------------------------------------------------------------------
 
@@ -170,6 +182,7 @@ struct Reply {
   // the batch that the log holds at that position (FindBatch in items.h).
   std::shared_ptr<const AppendRequest> repeated;
   uint32_t sites = 0;        // for an append: how many sites hold it durably now
+  bool uncommitted = false;  // for an append: the primary runs ahead
   uint64_t quarantined = 0;  // for a repair: how many records went to quarantine
   std::optional<FenceAnswer> fence;
 };

@@ -7,7 +7,7 @@
 namespace kembar {
 
 void Invariants::Check(const Replica& r) {
-  CHECK(r.commit_index_ <= r.durable_index_ && r.durable_index_ <= r.last_index_);
+  CHECK(r.local_index() <= r.durable_index_ && r.durable_index_ <= r.last_index_);
   CHECK(r.last_batch_end_ <= r.last_index_ && r.control_index_ <= r.last_index_);
   CHECK(r.frontier_.size() == r.last_index_);
   CHECK(r.durable_promise_ <= r.hard_.promised_epoch);

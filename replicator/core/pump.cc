@@ -49,6 +49,8 @@ Result<std::unique_ptr<Pump::Slot>> Pump::MakeSlot(const std::string& log, Now n
   std::unique_ptr<Slot> slot(new Slot{
       .log = log, .replica = Replica(std::move(options), store_, *std::move(recovered), now)});
   for (const std::string& peer : connected_) slot->replica.Step(Connected{peer}, now);
+  for (const auto& [peer, protocol] : protocols_)
+    slot->replica.Step(PeerProtocol{peer, protocol}, now);
   slot->replica.Step(SpaceOf(log), now);
   return slot;
 }
@@ -57,8 +59,8 @@ void Pump::Add(std::unique_ptr<Slot> slot, Now now) {
   // Logs that are opened together should not tick together.
   const int64_t turn = static_cast<int64_t>(slots_.size()) * kTickSpread % tick_ms_;
   slot->tick = ticks_.emplace(now.mono_ms + tick_ms_ - turn, slot.get());
-  slot->shown_commit = slot->replica.commit_index();
-  owner_->OnCommit(slot->log, slot->shown_commit);
+  slot->shown = {slot->replica.commit_index(), slot->replica.local_index()};
+  owner_->OnCommit(slot->log, slot->shown.first, slot->shown.second);
   slots_.emplace(slot->log, std::move(slot));
 }
 
@@ -150,6 +152,11 @@ void Pump::SetConnected(const std::string& peer, bool connected, Now now) {
   }
 }
 
+void Pump::NoteProtocol(const PeerProtocol& seen, Now now) {
+  if (std::exchange(protocols_[seen.peer], seen.protocol) == seen.protocol) return;
+  for (auto& [log, slot] : slots_) StepSlot(slot.get(), seen, now);
+}
+
 void Pump::NoteLinkBusy(const LinkBusy& busy, Now now) {
   for (auto& [log, slot] : slots_) {
     if (!slot->replica.IsStranger(busy.peer)) StepSlot(slot.get(), busy, now);
@@ -207,10 +214,9 @@ void Pump::Finish(Now now) {
     Actions actions = slot->replica.Flush(now);
     if (check_invariants_) slot->invariants.Check(slot->replica);
     slot->touched = false;
-    if (const uint64_t commit = slot->replica.commit_index(); commit != slot->shown_commit) {
-      slot->shown_commit = commit;
-      owner_->OnCommit(slot->log, commit);
-    }
+    const std::pair reached(slot->replica.commit_index(), slot->replica.local_index());
+    if (std::exchange(slot->shown, reached) != reached)
+      owner_->OnCommit(slot->log, reached.first, reached.second);
     for (Action& action : actions) {
       if (auto* persist = std::get_if<Persist>(&action)) {
         const SharedBatch& batch = persist->write.batch;

@@ -38,7 +38,7 @@ class PumpOwner {
   virtual void OnRead(const std::string& log, ReadAndSend order) = 0;
   virtual void OnReply(const std::string& log, const Reply& reply) = 0;
   // Is called before the replies for these records, so that a client can read what it appended.
-  virtual void OnCommit(const std::string& log, uint64_t commit_index) = 0;
+  virtual void OnCommit(const std::string& log, uint64_t commit_index, uint64_t local_index) = 0;
 };
 
 // The result of a ReadAndSend: the message with the records, unless the read failed.
@@ -67,6 +67,7 @@ class Pump {
   void Step(const std::string& log, Event event, Now now);
   void Written(std::vector<WriteResult> results, Now now);
   void SetConnected(const std::string& peer, bool connected, Now now);
+  void NoteProtocol(const PeerProtocol& seen, Now now);
   void NoteLinkBusy(const LinkBusy& busy, Now now);
   // Sets the reason why each log refuses new records. `all` applies to the logs that are not in
   // `logs`. An empty reason means that the log accepts records.
@@ -91,7 +92,7 @@ class Pump {
     Replica replica;
     bool touched = false;                               // stepped in this turn
     std::multimap<int64_t, Slot*>::iterator tick = {};  // this slot's entry in ticks_
-    uint64_t shown_commit = 0;                          // what OnCommit was last told
+    std::pair<uint64_t, uint64_t> shown = {};           // what OnCommit was last told
     Invariants invariants;
     std::deque<size_t> unwritten = {};  // the bytes of each write that is not reported yet
   };
@@ -115,6 +116,7 @@ class Pump {
   std::multimap<int64_t, Slot*> ticks_;  // a timer queue, with exactly one entry for each slot
   int64_t ticked_ms_ = 0;
   std::set<std::string> connected_;
+  std::map<std::string, uint32_t> protocols_;
   CatchUpTurns turns_;
   uint64_t unwritten_bytes_ = 0;  // of all slots
   DiskSpace all_refused_;

@@ -39,7 +39,8 @@ Replica::Replica(ReplicaOptions options, const Store* store, Recovered recovered
       hard_written_(hard_),
       hard_written_ms_(now.mono_ms),
       durable_promise_(hard_.promised_epoch),
-      commit_index_(hard_.commit_index) {
+      commit_index_(hard_.commit_index),
+      mirrors_heard_ms_(now.mono_ms) {
   Reload(std::move(recovered));
 }
 
@@ -83,6 +84,8 @@ void Replica::Step(Event event, Now now) {
                  [&](ChangeConfig& e) { AnswerIfFailed(e.ticket, OnChangeConfig(&e)); },
                  [&](AppendNote& e) { AnswerIfFailed(e.ticket, OnNote(&e)); },
                  [&](RepairRequest& e) { AnswerIfFailed(e.ticket, OnRepair(e)); },
+                 [&](CallerWaits&) { OnCallerWaits(); },
+                 [&](PeerProtocol& e) { protocols_[e.peer] = e.protocol; },
              },
              event);
 }
@@ -142,6 +145,7 @@ void Replica::OnTick() {
   if (!stopped_.ok()) return;
   LearnPositions().IgnoreError();  // an append tries again, and gets the error
   if (resume_) Resume();
+  ReviewRunningAhead();
   if (asking_) {
     Ask();
   } else if (is_primary()) {
@@ -344,6 +348,8 @@ ReplicaStatus Replica::status(Now now) const {
   s.last_index = last_index_;
   s.durable_index = durable_index_;
   s.commit_index = commit_index_;
+  s.runs_ahead = is_primary() && primary_->runs_ahead;
+  s.ahead_to = local_index();
   s.durable_root = durable_root_;
   s.primary_last_index = is_primary() ? last_index_ : following_.last_index;
   const int64_t heard_ms = HeardMs(following_.primary, following_.contact_ms, now);

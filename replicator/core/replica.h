@@ -69,6 +69,8 @@ struct ReplicaStatus {
   uint64_t last_index = 0;
   uint64_t durable_index = 0;
   uint64_t commit_index = 0;
+  bool runs_ahead = false;  // see sight.h
+  uint64_t ahead_to = 0;    // how far it has run ahead; it counts if it is above the commit index
   Digest durable_root{};
   uint64_t primary_last_index = 0;  // at a mirror: the last index that the primary stated
   int64_t primary_contact_ms_ago = -1;
@@ -83,6 +85,11 @@ struct ReplicaStatus {
   std::string trouble;
   Cause trouble_cause = {};       // as in PeerStatus
   std::vector<PeerStatus> peers;  // empty at a mirror
+
+  uint64_t local_index() const { return std::max(commit_index, ahead_to); }
+  uint64_t IndexFor(Sight sight) const {
+    return sight == Sight::kLocal ? local_index() : commit_index;
+  }
 };
 
 inline constexpr int64_t kDefaultHeartbeatMs = 200;
@@ -101,6 +108,10 @@ struct ReplicaOptions {
   size_t read_bytes = size_t{512} << 10;        // the size of one catch-up message
   int64_t resend_ms = 5'000;    // send again when nothing was acknowledged for this time
   size_t sources_max = 10'000;  // a primary refuses a new source when the log has this many
+  // A primary runs ahead when a needed mirror has been silent for this time. An agent gives its
+  // session up after 20 s.
+  int64_t ahead_after_ms = 10'000;
+  int64_t unpromised_after_ms = 60'000;  // the same for a primary that has restarted
 
   // The interval between the ticks, and so between the heartbeats, of an idle log. These are most
   // of the packets on an idle link. So they may be rarer than three in `silence_ms`, as long as one
@@ -130,6 +141,7 @@ class Replica {
   ReplicaStatus status(Now now) const;
   uint64_t last_index() const { return last_index_; }
   uint64_t commit_index() const { return commit_index_; }
+  uint64_t local_index() const;  // see sight.h; it falls when this node is deposed
   // The record for whose commit this append waits; 0: it does not wait, or that is not durable
   // here.
   uint64_t DurableIndexOf(Ticket ticket) const;
@@ -165,6 +177,7 @@ class Replica {
     bool contradicts = false;  // it has committed records that differ from ours
     uint64_t commit = 0;       // the commit index that the peer last stated
     int64_t contact_ms = -1;
+    int64_t refused_ms = -1;  // when it last refused us
     int64_t fenced_ms = -1;  // since when it refuses us because it promised a later epoch
     std::string trouble;
     Progress progress;
@@ -181,14 +194,17 @@ class Replica {
     Ticket ticket = 0;
     std::shared_ptr<const AppendRequest> repeated;  // set if the request's position is already used
     size_t bytes = 0;
+    Sight sight = Sight::kCommitted;
   };
+  using Waiters = std::multimap<uint64_t, Waiter>;  // by the index that must be reached
 
   // Everything that belongs to being primary. Stepping down drops it as a whole.
   struct Primary {
     uint64_t epoch = 0;
     uint64_t start = 0;  // index of the epoch's first record
     std::map<std::string, Peer> peers;
-    std::multimap<uint64_t, Waiter> waiters;  // by the index that must be committed
+    Waiters waiters, local_waiters;  // for the commit index, and for the local index
+    bool runs_ahead = false;
     size_t waiting_bytes = 0;
     FrameBatch turn;  // the frames since the last CloseTurn, which sets the root
     std::vector<merkle::Node> turn_nodes;  // the nodes of the tree that these frames complete
@@ -254,7 +270,7 @@ class Replica {
   void AddRecords(std::vector<Record> records);
   void CloseTurn();
   void WaitForCommit(uint64_t index, Waiter waiter);
-  void AnswerCommitted();
+  void AnswerUpTo(uint64_t reached, Waiters* waiters);
   void FailWaiters(const Status& why);
   void AdvanceCommit();
   uint64_t HeldByQuorum() const;
@@ -263,6 +279,13 @@ class Replica {
   bool InSync(const Peer& peer, Now now) const;  // the peer is linked and holds all we have
   uint32_t MirrorsInSync(Now now) const;
   LogState PrimaryState(Now now) const;
+
+  // replica_ahead.cc
+  bool MayRunAhead() const;
+  bool LacksMirror() const;
+  void ReviewRunningAhead();
+  void AdvanceLocalIndex();
+  void OnCallerWaits();
 
   // replica_peers.cc
   Peer* FindPeer(const std::string& name);
@@ -374,6 +397,7 @@ class Replica {
   uint64_t durable_index_ = 0;
   Digest durable_root_{};
   uint64_t commit_index_ = 0;
+  uint64_t ahead_to_ = 0;             // as in ReplicaStatus
   std::deque<uint64_t> batch_ends_;   // the known ends of batches after commit_index_
   std::deque<PendingWrite> pending_;  // Persists not yet reported, oldest first
   bool recovering_ = false;  // a truncation was ordered, and its Persisted has not come yet
@@ -385,6 +409,8 @@ class Replica {
   SpareSpaceUsed used_to_free_, used_to_serve_;  // by SpaceUse
   uint64_t frees_to_ = 0;                        // for Entries::frees_to
   std::map<std::string, Link> links_;            // the connected nodes
+  std::map<std::string, uint32_t> protocols_;    // as in PeerProtocol
+  int64_t mirrors_heard_ms_;                     // when this node last lacked no mirror
   std::string trouble_;
   uint64_t met_records_ = 0;  // records written or read since the start; see LagBytes
   uint64_t met_bytes_ = 0;

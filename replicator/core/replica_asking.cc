@@ -27,6 +27,7 @@ void Replica::Resume() {
     return;
   }
   const Config& config = control_.config;
+  if (MayRunAhead()) ahead_to_ = last_batch_end_;  // callers may have seen all of it
   AskFor(std::move(order),
          config.mode == Mode::kMaxAvailability ? config.solo_after_ms : INT64_MAX / 2);
 }

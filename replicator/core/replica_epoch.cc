@@ -60,6 +60,7 @@ void Replica::Yield(const Msg& why) {
       Msg("retry with the same position; clients find the new primary automatically"));
   if (asking_) AnswerIfFailed(asking_->order.ticket, status);
   asking_.reset();
+  ahead_to_ = 0;
   if (!primary_) return;
   CloseTurn();
   FailWaiters(status);

@@ -189,6 +189,9 @@ void Replica::OnRefusal(const std::string& from, const Refusal& refusal) {
     if (peer == nullptr || late) return;
     peer->SetTrouble(refusal.text,
                      refusal.why == Refusal::Why::kStopped ? Cause::kNoSpace : Cause::kNone);
+    peer->refused_ms = now_.mono_ms;
+    // The mirror is back, but this node may have been replaced.
+    if (refusal.why != Refusal::Why::kStopped && !LacksMirror()) primary_->runs_ahead = false;
     if (refusal.why == Refusal::Why::kFenced) return Outbid(peer, refusal);
     if (refusal.why != Refusal::Why::kDiverged) return;
     peer->progress.BecomeDiverged(At());

@@ -43,6 +43,10 @@ Status Replica::CheckAppend(const AppendRequest& request) const {
             {options_.log}),
         Msg("see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss")};
   }
+  if (request.epoch != 0 && request.epoch != primary_->epoch) {
+    return {Code::kGap, Msg("the log is in epoch {}, not in {}",
+                            {EpochText(primary_->epoch), EpochText(request.epoch)})};
+  }
   RETURN_IF_ERROR(CheckSpace(request));
   if (primary_->waiting_bytes >= options_.pending_bytes_max) {
     return {Code::kUnavailable,
@@ -70,9 +74,8 @@ Status Replica::OnAppend(AppendRequest* request) {
       known == positions_.end() ? std::pair<uint64_t, uint64_t>() : known->second;
   if (request->position <= last_position) {
     // The source has used this position or a later one. Answer when all that is committed.
-    const Ticket ticket = request->ticket;
-    auto repeated = std::make_shared<const AppendRequest>(std::move(*request));
-    WaitForCommit(last, {.ticket = ticket, .repeated = std::move(repeated)});
+    const auto repeated = std::make_shared<const AppendRequest>(std::move(*request));
+    WaitForCommit(last, {repeated->ticket, repeated, 0, repeated->sight});
     return {};
   }
   if (request->after_position && *request->after_position != last_position) {
@@ -102,7 +105,7 @@ Status Replica::OnAppend(AppendRequest* request) {
   }
   AddRecords(std::move(records));
   primary_->waiting_bytes += bytes;
-  WaitForCommit(last_index_, {.ticket = request->ticket, .bytes = bytes});
+  WaitForCommit(last_index_, {.ticket = request->ticket, .bytes = bytes, .sight = request->sight});
   if (primary_->turn.bytes >= options_.batch_bytes_max) CloseTurn();
   return {};
 }
@@ -135,22 +138,26 @@ void Replica::CloseTurn() {
 }
 
 void Replica::WaitForCommit(uint64_t index, Waiter waiter) {
-  primary_->waiters.emplace(index, waiter);
-  if (index <= commit_index_) AnswerCommitted();
+  const bool is_local = waiter.sight == Sight::kLocal;
+  Waiters* const waiters = is_local ? &primary_->local_waiters : &primary_->waiters;
+  waiters->emplace(index, std::move(waiter));
+  AnswerUpTo(is_local ? local_index() : commit_index_, waiters);
 }
 
 uint64_t Replica::DurableIndexOf(Ticket ticket) const {
   if (!primary_) return 0;
-  for (const auto& [index, waiter] : primary_->waiters) {
-    if (index > durable_index_) break;
-    if (waiter.ticket == ticket) return index;
+  for (const Waiters* waiters : {&primary_->waiters, &primary_->local_waiters}) {
+    for (const auto& [index, waiter] : *waiters) {
+      if (index > durable_index_) break;
+      if (waiter.ticket == ticket) return index;
+    }
   }
   return 0;
 }
 
-void Replica::AnswerCommitted() {
-  while (!primary_->waiters.empty() && primary_->waiters.begin()->first <= commit_index_) {
-    const auto& [index, waiter] = *primary_->waiters.begin();
+void Replica::AnswerUpTo(uint64_t reached, Waiters* waiters) {
+  while (!waiters->empty() && waiters->begin()->first <= reached) {
+    const auto& [index, waiter] = *waiters->begin();
     uint32_t sites = 1;
     for (const auto& [name, peer] : primary_->peers) {
       if (Counts(peer) && peer.progress.match() >= index) ++sites;
@@ -159,16 +166,19 @@ void Replica::AnswerCommitted() {
                              .index = waiter.repeated ? 0 : index,
                              .epoch = primary_->epoch,
                              .repeated = waiter.repeated,
-                             .sites = sites});
+                             .sites = sites,
+                             .uncommitted = index > commit_index_});
     primary_->waiting_bytes -= waiter.bytes;
-    primary_->waiters.erase(primary_->waiters.begin());
+    waiters->erase(waiters->begin());
   }
 }
 
 void Replica::FailWaiters(const Status& why) {
   if (!primary_) return;
-  for (const auto& [index, waiter] : primary_->waiters) AnswerIfFailed(waiter.ticket, why);
-  primary_->waiters.clear();
+  for (Waiters* waiters : {&primary_->waiters, &primary_->local_waiters}) {
+    for (const auto& [index, waiter] : std::exchange(*waiters, {}))
+      AnswerIfFailed(waiter.ticket, why);
+  }
   primary_->waiting_bytes = 0;
 }
 
@@ -202,9 +212,9 @@ uint64_t Replica::HeldByQuorum() const {
 void Replica::AdvanceCommit() {
   // Records of earlier epochs are committed only through one of this epoch (Raft, section 5.4.2).
   const uint64_t limit = HeldByQuorum();
-  if (limit < primary_->start) return;
-  SetCommit(limit);
-  AnswerCommitted();
+  if (limit >= primary_->start) SetCommit(limit);
+  AnswerUpTo(commit_index_, &primary_->waiters);
+  AdvanceLocalIndex();
 }
 
 bool Replica::InSync(const Peer& peer, Now now) const {

@@ -9,17 +9,23 @@
 namespace kembar::failover {
 namespace {
 
-// Records beyond the commit index need no check: a record that names a document is appended only
-// after the mirrors hold the document.
+// A version whose contents never arrived counts as not yet recorded, unless a site that responds
+// can still bring them. Records beyond the commit index need no check: their contents were sent
+// before them, or else they are such versions.
 void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& promises,
                     Completeness* result) {
   const DocumentsHeld& held = candidate.documents;
   const auto all_checked = [](const NodeFact& node) {
     return node.documents.checked_to >= node.commit_index;
   };
-  if (held.missing == 0 && all_checked(candidate)) return;
+  const auto holder = std::ranges::find_if(promises, [&](const NodeFact& node) {
+    return node.commit_index >= candidate.commit_index && node.documents.missing == 0 &&
+           node.name != candidate.name && all_checked(node);
+  });
+  const bool lacks = held.missing > (holder == promises.end() ? held.never_arrived : 0);
+  if (!lacks && all_checked(candidate)) return;
   Msg doubt;
-  if (held.missing > 0) {
+  if (lacks) {
     doubt = Msg("{} {document is|documents are} missing at {}", {held.missing, candidate.name});
     if (!held.packages.empty()) doubt += Msg(", of {}", {Join(held.packages, ", ")});
   } else {
@@ -27,13 +33,7 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
     doubt = Msg("site {} has checked its documents only up to record {} of {}",
                 {candidate.name, held.checked_to, candidate.commit_index});
   }
-  for (const NodeFact& node : promises) {
-    if (node.commit_index >= candidate.commit_index && node.documents.missing == 0 &&
-        node.name != candidate.name && all_checked(node)) {
-      doubt += Msg("; site {} holds all documents", {node.name});
-      break;
-    }
-  }
+  if (holder != promises.end()) doubt += Msg("; site {} holds all documents", {holder->name});
   result->doubts.push_back(std::move(doubt));
 }
 

@@ -27,6 +27,8 @@ struct DocumentsHeld {
   uint64_t damaged_records = 0;
   std::vector<std::string> damaged_packages = {};  // some of the packages of all its damage
   std::string damaged_files = {};
+  uint64_t never_arrived =
+      0;  // of `missing`: they lie after its recovery point, and no site that it hears has them
 };
 
 // What one node reports about the log, in its status or in its promise. If it does not answer, only

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// fold.h — a view of a log that is computed from its committed records, in order. The log is the
+// fold.h — a view of a log that is computed from its records, in order. The log is the
 // truth: a fold can be deleted at any time, and rebuilt from the log.
 //
 // The node's follower (node/view/follower.h) drives all folds. It asks each fold how far it has
@@ -34,7 +34,7 @@ class Fold {
   // no place in any log, so Rewind is called before the first record.
   virtual Applied applied(const std::string& log) const = 0;
 
-  // Applies committed records, which follow applied(). `end` is the place of the last one. A record
+  // Applies records, which follow applied(). `end` is the place of the last one. A record
   // that is damaged on this node's disk has index 0. After a failure the same records are passed
   // again. kUnavailable: the fold has to wait for something else; this is not an error.
   virtual Status Apply(const std::string& log, std::span<const RecordView> records,

@@ -434,9 +434,10 @@ Result<std::set<Digest>> ContentsLeftIn(LogHistory* log, const std::string& pack
 }
 
 // Where no row names a file, nothing tells its deletion from the first half of a conversion.
-Status FindLateDeletions(LogHistory* log, uint64_t safe, uint64_t as_of,
+Status FindLateDeletions(LogHistory* log, uint64_t safe, const ShortfallScope& scope,
                          const std::set<std::string>& named, LateChanges changes,
                          FileHistory* files) {
+  const uint64_t as_of = scope.as_of;
   changes.deleted.erase(DocumentItem(kCanaryFile));
   std::erase_if(changes.deleted, [&named](const auto& one) { return named.contains(one.first); });
   RETURN_IF_ERROR(ForgetLeftByRows(log, safe, as_of, &changes));
@@ -454,7 +455,8 @@ Status FindLateDeletions(LogHistory* log, uint64_t safe, uint64_t as_of,
     if (last == contents.end() || moved.contains({last->document.sha256, last->document.mtime_ns}))
       continue;
     // An agent that notes ctimes records a deletion only after all files that may be its copy.
-    if (last->document.ctime_ns != 0 && deletion.second <= rows_to) continue;
+    if (last->document.ctime_ns != 0 && deletion.second <= std::min(rows_to, scope.contents_to))
+      continue;
     if (!left.contains(deletion.first)) {
       ASSIGN_OR_RETURN(left[deletion.first], ContentsLeftIn(log, deletion.first, as_of, changes));
     }
@@ -527,8 +529,7 @@ Status FindInPackages(LogHistory* log, const ShortfallScope& scope, const Captur
   if (late.ok() && copies.folders_reported_at != 0) {
     late = FindShrunkRows(log, safe, rows_to, changes, found);
   }
-  if (late.ok())
-    late = FindLateDeletions(log, safe, scope.as_of, named, std::move(changes), &files);
+  if (late.ok()) late = FindLateDeletions(log, safe, scope, named, std::move(changes), &files);
   found->spoiled.insert(found->spoiled.begin(), files.spoiled().begin(), files.spoiled().end());
   // Many old offers must not push the needed commands out of a shortened list.
   std::stable_partition(found->spoiled.begin(), found->spoiled.end(),

@@ -92,6 +92,7 @@ struct ShortfallScope {
   std::vector<std::string> lacking = {};  // packages that lack a document there, or at EndBeforeCut
   bool later_is_suspect = false;          // no file is restored in a later version
   bool offers = true;  // false: no kUnfit is searched, which a RecoveryAccount does not need
+  uint64_t contents_to = kNewestRecord;  // contents of later records may never have arrived
 };
 // It never fails, because a damaged record must not prevent a takeover.
 Shortfall FindShortfall(LogHistory* log, const ShortfallScope& scope, const CapturesAsOf& copies);

@@ -22,7 +22,7 @@ struct Release {
 };
 
 inline constexpr uint32_t kOldestProtocol = 6;
-inline constexpr uint32_t kNewestProtocol = 6;
+inline constexpr uint32_t kNewestProtocol = 7;
 Release ThisRelease();
 
 // kPrecondition and Cause::kVersionsDiffer if the two share no protocol. The message names both

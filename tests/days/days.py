@@ -50,7 +50,8 @@ def power_cut(day):
 def line_down(day):
     day.morning()
     day.network.cut(day.jambi)
-    day.alarm("only the network or the power is cut", "that takes days, and the Head of LPSE agrees", until="failover")
+    day.wait_for_alarm("stalled")
+    day.judge_views()
     day.bids(3)
     day.network.mend(day.jambi)
 

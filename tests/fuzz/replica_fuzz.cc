@@ -210,7 +210,7 @@ class Victim final : PumpOwner {
     reads_.push_back(std::move(order));
   }
   void OnReply(const std::string& /*log*/, const Reply& /*reply*/) override {}
-  void OnCommit(const std::string& /*log*/, uint64_t /*index*/) override {}
+  void OnCommit(const std::string& /*log*/, uint64_t /*commit*/, uint64_t /*local*/) override {}
 
   FuzzedDataProvider* const bytes_;
   MemoryStore store_{kSelf};

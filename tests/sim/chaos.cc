@@ -18,6 +18,7 @@ void Chaos::DrawClients() {
   for (int64_t i = 0; i < count; ++i) {
     for (const std::string& log : options_.logs) {
       Client& client = world_.AddClient("s" + std::to_string(i + 1) + "/" + log, log);
+      if (options_.runs_ahead && i % 2 == 0) client.set_sight(Sight::kLocal);
       client.set_window(1 + random_.Below(4));
       client.Generate(random_.Between(40, 600) * kMs);
     }

@@ -49,6 +49,7 @@ void Client::SendBatch(size_t batch) {
   const std::vector<SourceBatch>& batches = world_->submitted_batches(log_)[source_];
   AppendRequest request;
   request.source = source_;
+  request.sight = sight_;
   request.position = batches[batch].position;
   request.after_position = batch == 0 ? 0 : batches[batch - 1].position;
   for (const std::string& payload : batches[batch].payloads) {
@@ -110,7 +111,10 @@ void Client::ChooseTarget() {
     return;
   }
   std::vector<std::string> names;
-  for (const auto& [name, node] : world_->nodes()) names.push_back(name);
+  for (const auto& [name, node] : world_->nodes()) {
+    names.push_back(name);
+    if (sight_ == Sight::kLocal) node->PostCallerWaits(log_);
+  }
   target_ = world_->random().Pick(names);
 }
 

@@ -20,6 +20,8 @@ class Client {
       : world_(world), source_(std::move(source)), log_(std::move(log)) {}
 
   void set_window(size_t window) { window_ = window; }
+  void set_sight(Sight sight) { sight_ = sight; }
+  Sight sight() const { return sight_; }
   void set_target(const std::string& node) { target_ = node; }
   // One more batch of `records` records, to be sent as soon as the window allows.
   void Submit(size_t records);
@@ -45,6 +47,7 @@ class Client {
   const std::string source_;
   const std::string log_;
   std::string target_;
+  Sight sight_ = Sight::kCommitted;
   size_t window_ = 1;
   size_t next_ = 0;   // the batch to be sent next
   size_t acked_ = 0;  // all before this are acknowledged

@@ -50,7 +50,7 @@ struct CorruptionNode final : PumpOwner {
   void OnWrites(std::vector<LogWrite> writes) override;
   void OnRead(const std::string& log, ReadAndSend order) override;
   void OnReply(const std::string& log, const Reply& reply) override;
-  void OnCommit(const std::string& /*log*/, uint64_t /*index*/) override {}
+  void OnCommit(const std::string& /*log*/, uint64_t /*commit*/, uint64_t /*local*/) override {}
 
   CorruptionWorld* const world;
   const std::string name;

@@ -168,7 +168,7 @@ void Truth::OnAcknowledged(const std::string& node, uint64_t epoch, const std::s
   const std::string what = "batch " + N(batch) + " of " + source + " at " + N(index);
   const Disk& disk = DiskOf(node);
   if (index == 0 || index > disk.commit || !records_[disk.log[index - 1]].committed) {
-    Fail("P1: " + node + " acknowledges " + what + ", which is not committed");
+    Fail("P1, P8: " + node + " acknowledges " + what + ", which is not committed");
   }
   const Vertex vertex = disk.log[index - 1];
   const RecordInfo& record = records_[vertex];
@@ -187,6 +187,35 @@ void Truth::OnAcknowledged(const std::string& node, uint64_t epoch, const std::s
   known = {vertex, time_->now_us()};
   disks_[node].acknowledged = vertex;
   recent_.push_back(known);
+}
+
+void Truth::OnAcknowledgedAhead(const std::string& node, const std::string& source, size_t batch,
+                                uint64_t index) const {
+  const std::string says =
+      node + " acknowledges batch " + N(batch) + " of " + source + " at " + N(index);
+  const std::vector<Vertex>& log = DiskOf(node).log;
+  if (index == 0 || index > log.size()) Fail("P7: " + says + ", which is not on its disk");
+  const RecordInfo& record = records_[log[index - 1]];
+  if (record.source != source || !record.batch_end ||
+      record.position != submitted_batches_->at(source)[batch].position) {
+    Fail("P7: " + says + ", where another record stands");
+  }
+}
+
+void Truth::OnShown(const std::string& node, uint64_t committed, uint64_t local,
+                    const std::set<std::string>& older) const {
+  const Disk& disk = DiskOf(node);
+  if (committed > disk.commit) Fail("P8: " + node + " shows " + N(committed) + " as committed");
+  if (local <= committed) return;
+  const std::string says = "P7: " + node + " runs ahead to " + N(local);
+  if (local > disk.log.size()) Fail(says + ", which is not on its disk");
+  const RecordInfo& last = records_[disk.log[local - 1]];
+  if (!last.batch_end) Fail(says + ", in the middle of a batch");
+  uint64_t begin = local;
+  while (!records_[disk.log[begin - 1]].begins) --begin;
+  for (const Member& member : records_[disk.log[begin - 1]].members) {
+    if (member.name != node && older.contains(member.name)) Fail(says + ", of " + member.name);
+  }
 }
 
 size_t Truth::given_up(const std::string& node) const {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/log/items.h"
+#include "replicator/schema/protocols.h"
 #include "tests/sim/words.h"
 #include "tests/sim/world.h"
 
@@ -60,6 +61,10 @@ void Node::Start() {
   pump_ = std::make_unique<Pump>(std::move(options), &store_, this, /*check_invariants=*/true);
   paused_ = stopped_ = false;
   shown_.clear();
+  for (const std::string& peer : world_->options().nodes) {
+    const bool is_older = world_->options().older.contains(peer);
+    pump_->NoteProtocol({peer, is_older ? kOldestProtocol : kNewestProtocol}, now());
+  }
   for (const std::string& log : world_->options().logs) {
     const Recovered recovered = *store_.Recover(log);
     world_->truth(log).OnRestart(name_, recovered);
@@ -121,6 +126,7 @@ void Node::SaveDisk() {
 void Node::RestoreDisk() {
   if (world_->saying(true)) world_->Say(name_ + ": gets an old disk back", true);
   store_.Restore(*saved_);
+  went_back_ = true;
   for (const std::string& log : world_->options().logs) world_->truth(log).OnRestored(name_);
 }
 
@@ -161,6 +167,12 @@ void Node::PostDiskFull(bool full) {
   const bool has_spare = world_->now_us() / kSecond % 3 == 1;
   const DiskSpace space{full ? "disk nearly full" : "", has_spare ? uint64_t{8} << 10 : 0};
   Enqueue([this, space] { pump_->SetRefused(space, {}, now()); });
+}
+
+// A primary that goes on without a promise cannot fetch what its disk has forgotten. In an honest
+// run the node knows of that, as it does of a lost end.
+void Node::PostCallerWaits(const std::string& log) {
+  if (!clients_cut_ && !(went_back_ && world_->options().honest)) Post(CallerWaits{}, log);
 }
 
 void Node::PostQuery(std::function<void(const ReplicaStatus&)> answer, const std::string& log) {
@@ -267,6 +279,12 @@ void Node::OnRead(const std::string& log, ReadAndSend order) {
     if (read.entries.batch) OnSend(log, {order.peer, std::move(read.entries)});
     Post(std::move(read.done), log);
   });
+}
+
+void Node::OnCommit(const std::string& log, uint64_t commit_index, uint64_t local_index) {
+  if (pump_->Find(log) == nullptr) return;  // it is being opened; Start observes that
+  Observe(log);
+  world_->truth(log).OnShown(name_, commit_index, local_index, world_->options().older);
 }
 
 void Node::OnReply(const std::string& log, const Reply& reply) {

@@ -46,6 +46,7 @@ class Node final : public PumpOwner {
   void Post(Event event, const std::string& log = kLog);
   void PostConnection(const std::string& peer, bool connected);
   void PostDiskFull(bool full);
+  void PostCallerWaits(const std::string& log);
   // Asks for the status, as the Admin service does.
   void PostQuery(std::function<void(const ReplicaStatus&)> answer, const std::string& log = kLog);
 
@@ -105,7 +106,7 @@ class Node final : public PumpOwner {
   void OnWrites(std::vector<LogWrite> writes) override;
   void OnRead(const std::string& log, ReadAndSend order) override;
   void OnReply(const std::string& log, const Reply& reply) override;
-  void OnCommit(const std::string& /*log*/, uint64_t /*commit_index*/) override {}  // see Observe
+  void OnCommit(const std::string& log, uint64_t commit_index, uint64_t local_index) override;
 
   void PlanDisk();
   void WriteGroup();
@@ -120,6 +121,7 @@ class Node final : public PumpOwner {
   bool saved_reigns_ = false;
   bool saved_alone_ = false;
   bool corrupt_ = false;
+  bool went_back_ = false;  // an old disk was put back
   uint64_t incarnation_ = 0;
   std::deque<std::function<void()>> inbox_;
   bool turn_planned_ = false;

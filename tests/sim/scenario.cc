@@ -59,6 +59,8 @@ void Story::Begin(const Words& words) {
       options.nodes.push_back(word);
     } else if (word[0] == 'k') {
       options.sync_mirrors = static_cast<uint32_t>(std::stoul(value));
+    } else if (word[0] == 'o') {
+      options.older.insert(value);
     } else if (word[0] == 's') {
       options.solo_after_ms = static_cast<uint32_t>(std::stoul(value));
     } else {
@@ -125,7 +127,7 @@ bool Story::DoOffice(const Words& words) {
   return true;
 }
 
-// append SOURCE COUNT [NODE]
+// append SOURCE COUNT [NODE], or the same with "record"
 void Story::Append(const Words& words) {
   Client* client = nullptr;
   for (auto& known : world_->clients()) {
@@ -133,6 +135,7 @@ void Story::Append(const Words& words) {
   }
   if (client == nullptr) client = &world_->AddClient(words[1]);
   client->set_window(8);
+  if (words[0] == "record") client->set_sight(Sight::kLocal);
   if (words.size() > 3) client->set_target(words[3]);
   for (int i = std::stoi(words[2]); i > 0; --i) client->Submit(1);
 }
@@ -171,7 +174,7 @@ bool Story::Do(const Words& words) {
   if (world_ == nullptr) return false;
   if (verb == "run" && words.size() == 2) {
     world_->RunFor(std::stoll(words[1]) * kMs);
-  } else if (verb == "append" && words.size() >= 3) {
+  } else if ((verb == "append" || verb == "record") && words.size() >= 3) {
     Append(words);
   } else if ((verb == "cut" || verb == "heal" || verb == "cut-to") && words.size() == 3) {
     for (int way = 0; way < (verb == "cut-to" ? 1 : 2); ++way) {

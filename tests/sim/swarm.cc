@@ -80,6 +80,10 @@ WorldOptions DrawWorld(Random* random) {
     o.network.link_bytes_per_s = static_cast<size_t>(random->Between(2'000, 200'000));
     o.network.queue_bytes = static_cast<size_t>(random->Between(200, 20'000));
   }
+  o.runs_ahead = random->Percent(50);
+  o.replica.ahead_after_ms = random->Between(1'600, 4'000);
+  o.replica.unpromised_after_ms = random->Between(1'000, 4'000);
+  if (random->Percent(15)) o.older = {random->Pick(o.nodes)};
   return o;
 }
 

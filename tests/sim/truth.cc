@@ -65,6 +65,7 @@ void Truth::LearnStart(const std::string& node, Vertex vertex, const Record& rec
   const bool parts = control->lossy || !control->assurance.empty() || !forgetful_.empty() ||
                      std::ranges::any_of(disks_, breaks_its_promise);
   records_[vertex].parts = parts && !honest_;
+  records_[vertex].members = control->config.members;
   if (control->lossy && honest_) Fail("a loss was accepted in a run without any");
   if (!control->assurance.empty()) assured_.push_back(vertex);
   const auto [first, is_new] = begun_.try_emplace(record.epoch, vertex);

@@ -10,6 +10,10 @@
 //   P4  a record leaves a disk only into quarantine, and a committed one only by a repair
 //   P5  what a status or an operator's tool says is true: see "Statements"
 //   P6  in a history each source's batches stand once, whole, in order, without gaps
+//   P7  what a primary acknowledges or shows while it runs ahead is on its disk, which it leaves
+//   only
+//       by P4. It never runs ahead of a mirror with an older release
+//   P8  no other caller is answered or shown beyond the commit index
 //
 // All records together are a tree: a vertex is a record with everything before it. A log is a path
 // from the root.
@@ -71,6 +75,13 @@ class Truth {
   void OnAcknowledged(const std::string& node, uint64_t epoch, const std::string& source,
                       size_t batch, uint64_t index);
 
+  // The same, for a caller with Sight::kLocal who is told that the batch is not committed.
+  void OnAcknowledgedAhead(const std::string& node, const std::string& source, size_t batch,
+                           uint64_t index) const;
+  // How far callers can read. `older` are the nodes with an older release.
+  void OnShown(const std::string& node, uint64_t committed, uint64_t local,
+               const std::set<std::string>& older) const;
+
   // ---- Statements ----
   // "protected" and "solo" say that this node has all that was acknowledged before; "protected"
   // also says that another disk holds it, and that new records are acknowledged.
@@ -120,6 +131,7 @@ class Truth {
     std::string source;
     uint64_t position = 0;
     std::string payload;
+    std::vector<Member> members;  // of the epoch that it begins
     std::optional<Digest> root;  // of the log that ends here
   };
   struct Disk {

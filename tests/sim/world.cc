@@ -111,6 +111,7 @@ Ticket World::NewAppendTicket(const Client& client, size_t batch,
   waiting.done = std::move(done);
   waiting.source = client.source();
   waiting.batch = batch;
+  waiting.sight = client.sight();
   return next_ticket_++;
 }
 
@@ -129,11 +130,15 @@ void World::AnswerTicket(Node* node, const std::string& log, const Reply& reply)
       if (!found.ok()) return;  // the disk is corrupt there
       index = *found;
     }
-    truth(log).OnAcknowledged(node->name(), reply.epoch, waiting.source, waiting.batch, index);
+    if (waiting.sight == Sight::kLocal && reply.uncommitted) {
+      truth(log).OnAcknowledgedAhead(node->name(), waiting.source, waiting.batch, index);
+    } else {
+      truth(log).OnAcknowledged(node->name(), reply.epoch, waiting.source, waiting.batch, index);
+    }
     if (saying(true)) {
       Say(node->name() + ": acknowledges " + waiting.source + " batch " + N(position) +
               " at record " + N(index) + (reply.repeated ? ", had it" : "") + ", " +
-              N(reply.sites) + " sites",
+              N(reply.sites) + " sites" + (reply.uncommitted ? ", not committed" : ""),
           true);
     }
   } else if (!waiting.source.empty() && saying(true)) {

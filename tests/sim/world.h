@@ -32,6 +32,8 @@ struct WorldOptions {
   uint32_t solo_after_ms = 5'000;
   // Every assurance that an operator gives is true, and nobody accepts a loss (see Truth).
   bool honest = false;
+  bool runs_ahead = false;           // some clients have Sight::kLocal
+  std::set<std::string> older = {};  // these nodes have a release without Feature::kRunningAhead
   bool chance = true;          // false: all delays are fixed and small (scenarios)
   bool trace_messages = true;  // false: only events (scenarios)
   NetworkOptions network;
@@ -113,6 +115,7 @@ class World {
     std::function<void(const Reply&)> done;
     std::string source;  // of an append
     size_t batch = 0;
+    Sight sight = Sight::kCommitted;
   };
   std::map<Ticket, Waiting> tickets_;
   Ticket next_ticket_ = 1;

@@ -367,7 +367,11 @@ Component MakeDocuments(const common::AgentConfig& config, FirstStart first) {
     return Status::Ok();
   };
   const auto report = [=](MetricsPage* page) {
-    return ReportOf(source->status(), options, WallUs(), page);
+    const documents::SourceStatus status = source->status();
+    ComponentReport current = ReportOf(status, options, WallUs(), page);
+    current.checked_in = status.checked_in;
+    current.on_epoch = [source](uint64_t epoch) { source->NoteEpoch(epoch); };
+    return current;
   };
   const auto writer =
       std::make_shared<WriterWatch>(config, options.Source(), first.accept_new_database);

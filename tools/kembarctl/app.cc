@@ -19,6 +19,7 @@
 #include "tools/kembarctl/access/access.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/losses.h"
+#include "tools/kembarctl/command_handle.h"
 #include "tools/kembarctl/copies/cmd_archive.h"
 #include "tools/kembarctl/examples.h"
 #include "tools/kembarctl/setup/setup.h"
@@ -53,14 +54,6 @@ constexpr CommandGroup kCommandGroups[] = {
 // Other names for commands: each alias, and the words that it stands for.
 constexpr std::pair<std::string_view, std::string_view> kAliases[] = {{"erase", "release"},
                                                                       {"undo", "change undo"}};
-
-// The commands and groups that only read the data of a log, and so do not wait for a site that was
-// left out. A command that judges the sites or repairs a running office must find a second primary.
-constexpr std::string_view kReadingCommands[] = {
-    "account list",     "change list",   "compare",     "cut list",     "drill list",
-    "export",           "incident list", "log read",    "manual list",  "package",
-    "page show",        "prove",         "recovery",    "release list", "restore documents",
-    "restore postgres", "sink promote",  "source list", "space"};
 
 std::vector<std::string> WordsOf(std::string_view text) {
   return absl::StrSplit(std::string(text), ' ');
@@ -131,13 +124,6 @@ const CLI::App* Chosen(const CLI::App* command) {
 std::string PathOf(const CLI::App* command) {
   const CLI::App* const group = command->get_parent();
   return (group == nullptr ? "" : PathOf(group) + " ") + command->get_name();
-}
-
-bool OnlyReadsData(const CLI::App* command) {
-  const std::string path = PathOf(command) + " ";
-  return std::ranges::any_of(kReadingCommands, [&path](std::string_view name) {
-    return path.starts_with("kembarctl " + std::string(name) + " ");
-  });
 }
 
 // The hint for a word that resembles no command.
@@ -587,7 +573,7 @@ int Main(int argc, char** argv) {
   if (HasLateChecks()) return EndCommand(Fail(traits, settled, kExitFailed));
   if (!settled.ok() && !traits.despite_settings) return Fail(traits, settled, kExitUsage);
   Context context(std::move(globals), std::move(selected));
-  if (OnlyReadsData(command)) context.handle = context.handle.NotAwaitingAbsentSites();
+  context.handle = HandleOfCommand(PathOf(command), context.handle);
   return EndCommand(RunAndShow(line.RunOf(command), traits, &context));
 }
 

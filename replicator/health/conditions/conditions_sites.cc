@@ -60,9 +60,9 @@ constexpr Row kSiteRows[] = {
         .Steps(kReachSite),
     Row(kStalled, "stalled", kCritical, Layer::kLink, kLinkDown)
         .Says(MsgPattern("new data is at one site only, and waits for the other"))
-        .Means(MsgPattern(
-            "New data waits on the server of SPSE. If that server is lost now, this data "
-            "is lost with it. SPSE keeps running, unless it uses synchronous commit."))
+        .Means(
+            MsgPattern("New data is only at the primary site. If its server is lost now, this data "
+                       "is lost with it. SPSE keeps running, unless it uses synchronous commit."))
         .Is(trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
         .Explains(kLogTakesNothing)
         .Steps(kWaitForOtherSite),

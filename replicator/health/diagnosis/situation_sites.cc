@@ -167,7 +167,7 @@ void AddWaysWithoutMirror(const StepContext& away, const Site& mirror, Steps* st
     return AddFailback(away, steps);
   AddCall(away, steps);
   if (!mirror.left_out) {
-    away.Add({{MsgPattern("that takes days, and the Head of LPSE agrees"),
+    away.Add({{MsgPattern("synchronous commits or an import wait for it"),
                MsgPattern("go on without it"), kOther, kFailover}},
              steps);
   }

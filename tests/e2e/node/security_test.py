@@ -165,7 +165,7 @@ class SecurityTest(ClusterTest):
 
     def every_method_for_every_role(self, tebo, _jambi):
         """The calls name a log that does not exist, so those that are allowed change nothing."""
-        reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/(Get|FirstUses)|/Checkpoints/Get"
+        reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/(Get|FirstUses|NeverArrived)|/Checkpoints/Get"
         # The service itself lets only a person of a site cancel.
         status = "/Status|/DialBack|/ContentRelease/(List|Cancel)"
         reader, nobody = (self.make(TEBO, "person", TEBO, name) for name in ("pembaca", "agus"))

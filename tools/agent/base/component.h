@@ -39,6 +39,10 @@ struct ComponentReport {
   int64_t every_s = 0;      // how often it makes progress when all is well
   // The log has all that the source accepted before this time; 0: this process knows no such time.
   int64_t captured_us = 0;
+  // A new primary may lack the last records. So `captured_us` holds only in the epoch `checked_in`.
+  // `on_epoch` asks the capture to check its position in the log for a later one.
+  uint64_t checked_in = 0;
+  std::function<void(uint64_t epoch)> on_epoch = {};
   int64_t slack_s = 0;  // how far that time may be behind when all is well
   uint64_t work = 0;    // changes whenever data was recorded
   // Rows or files that the initial sync has recorded, and how many there are (0: not known).

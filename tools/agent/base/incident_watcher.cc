@@ -43,7 +43,7 @@ class IncidentWatcher {
         writer_(IncidentsWriter(config, source_)),
         rules_(rules),
         mailbox_(std::move(mailbox)),
-        cluster_(config.nodes),
+        cluster_(config.nodes, Sight::kLocal),
         follower_(&cluster_, config.log) {}
 
   // `get_report` returns the capture's report. It names the source only while this agent is its
@@ -122,7 +122,7 @@ class IncidentWatcher {
     RETURN_IF_ERROR(primary.status());
     const client::NodeView* const node = *primary;
     const std::string log = follower_.log();
-    newest_ = node->Log(log)->commit_index();
+    newest_ = client::ReadableIndex(*node->Log(log));
     if (newest_ == 0)
       return {Code::kUnavailable, Msg("no node has committed a record of log {}", {log})};
     incident_reader_ = {cluster_.Stubs(node->address), log};

@@ -24,7 +24,10 @@ static_assert(kSessionPositions > 2 * kBatchesInFlightMax);
 Status LogClient::Connect() {
   RETURN_IF_ERROR(follower_.FindLog());
   cluster_.LimitToLog(log());  // further logs may be created later
-  return follower_.Get(Deadline::After(timeout_)).status();
+  RETURN_IF_ERROR(follower_.Get(Deadline::After(timeout_)).status());
+  if (const client::NodeView* const primary = cluster_.Primary(log()))
+    found_epoch_ = primary->Log(log())->epoch();
+  return {};
 }
 
 Result<v1::StatusResponse> LogClient::PrimaryStatus() {
@@ -41,10 +44,10 @@ Result<v1::StatusResponse> LogClient::PrimaryStatus() {
   return Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log()}));
 }
 
-Status LogClient::Append(std::vector<v1::Draft> drafts) {
+Status LogClient::Append(std::vector<v1::Draft> drafts, uint64_t epoch) {
   ASSIGN_OR_RETURN(
       const v1::AppendResponse appended,
-      client::AppendNext(&follower_, source_, std::move(drafts), &position_, timeout_));
+      client::AppendNext(&follower_, source_, std::move(drafts), &position_, timeout_, epoch));
   acknowledged_in_ = appended.epoch();
   return {};
 }
@@ -82,7 +85,7 @@ Result<SourceCursor> LogClient::ReadCursor() {
 // read, and repeats the last marker, so that the source's newest record is always a marker.
 Result<SourceCursor> LogClient::Fence(const std::vector<v1::Draft>& drafts,
                                       std::optional<capture::Continuity> discontinued,
-                                      uint64_t seen) {
+                                      uint64_t seen, bool await_commit) {
   const Deadline deadline = Deadline::After(timeout_);
   client::Backoff backoff;
   while (true) {
@@ -99,12 +102,15 @@ Result<SourceCursor> LogClient::Fence(const std::vector<v1::Draft>& drafts,
     auto request = client::RequestFor<v1::AppendRequest>(log());
     request.set_source(source_);
     request.set_after_position(standing.position);
+    request.set_await_commit(await_commit);
     request.set_position(standing.position + kSessionPositions);
     for (const v1::Draft& draft : drafts) *request.add_drafts() = draft;
     *request.add_drafts() = MarkerDraft(source_, standing.marker);
     const auto appended = client::AppendOnce(&follower_, request, timeout_);
     if (appended.ok()) {
       standing.position = request.position();
+      standing.epoch = appended->epoch();
+      standing.committed = !appended->uncommitted();
       ReadAsOf(appended->index());
       return standing;
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // log_client.h — the agent's access to the log. LogClient reads a source's position and its
-// committed records from the primary.
+// records from the primary, with Sight::kLocal.
 #pragma once
 
 #include <algorithm>
@@ -20,6 +20,8 @@ struct SourceCursor {
   uint64_t position = 0;  // the position of the source's last batch
   Marker marker;  // the marker of that batch; its LSN is 0 if this source has written nothing yet
   uint64_t index = 0;  // of that marker; Fence does not renew it
+  uint64_t epoch = 0;  // only Fence sets these two, from its acknowledgement
+  bool committed = false;
 };
 
 // The client does not repeat a failed call. The session ends, and the next one begins.
@@ -31,20 +33,22 @@ class LogClient {
             client::Millis timeout = client::Millis(15'000))
       : source_(std::move(source)),
         timeout_(timeout),
-        cluster_(config.nodes),
+        cluster_(config.nodes, Sight::kLocal),
         follower_(&cluster_, config.log) {}
 
   // Finds the log and its primary.
   Status Connect();
   const std::string& log() const { return follower_.log(); }
+  // The epoch of the primary that Connect has found.
+  uint64_t found_epoch() const { return found_epoch_; }
 
   // What the primary says about itself, and about this log as its only one. It asks no other node
   // while it knows the primary, and it gives up quickly.
   Result<v1::StatusResponse> PrimaryStatus();
 
   // Appends under the name of the source. Use it only for records that may be lost or repeated,
-  // such as a report of the current state.
-  Status Append(std::vector<v1::Draft> drafts);
+  // such as a report of the current state. `epoch` is as in AppendRequest.
+  Status Append(std::vector<v1::Draft> drafts, uint64_t epoch = 0);
   // The epoch in which the last Append was acknowledged. 0: there was none.
   uint64_t acknowledged_in() const { return acknowledged_in_; }
 
@@ -52,13 +56,15 @@ class LogClient {
   // ignores batches of earlier sessions that are still in flight. With `discontinued`, the batch's
   // marker says that the log is not complete at any LSN, and why; later sessions see that, too.
   // kUnavailable: another session has begun since the source was at position `seen`.
+  // `await_commit` is as in AppendRequest.
   Result<SourceCursor> Fence(const std::vector<v1::Draft>& drafts,
-                             std::optional<capture::Continuity> discontinued, uint64_t seen);
+                             std::optional<capture::Continuity> discontinued, uint64_t seen,
+                             bool await_commit);
   // Returns the source's position without appending anything.
   Result<SourceCursor> ReadCursor();
 
-  // Later reads show the log as of this index, the last one that this source has committed. Without
-  // it, a restarted primary could answer with an older state.
+  // Later reads show the log as of this index, the last one that was acknowledged to this source.
+  // Without it, a restarted primary could answer with an older state.
   void ReadAsOf(uint64_t index) { as_of_ = std::max(as_of_, index); }
   uint64_t as_of() const { return as_of_; }
   // Returns the item's payload; nullopt: the item does not exist or is deleted.
@@ -92,7 +98,7 @@ class LogClient {
   client::PrimaryFollower follower_;
   uint64_t as_of_ = 0;     // 0: not known, so reads show the newest state
   uint64_t position_ = 0;  // the position of the last Append; 0: there was none
-  uint64_t acknowledged_in_ = 0;
+  uint64_t found_epoch_ = 0, acknowledged_in_ = 0;
 };
 
 }  // namespace kembar::agent

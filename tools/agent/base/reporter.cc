@@ -80,6 +80,7 @@ class LogReporter {
   // When the agent ends, the log gets the newest recovery points, unless it has just failed to take
   // records.
   void PublishLast(std::vector<ComponentReport> reports) {
+    DropUnchecked(&reports);
     if (log_ != nullptr) CrossCheckIfSynced(&reports);
     std::vector<v1::Draft> drafts;
     const PollTime now{WallUs(), MonoMs()};
@@ -88,7 +89,7 @@ class LogReporter {
       if (log_ == nullptr || !schedulers_[report.source].known()) return;
       if (auto draft = schedulers_[report.source].LastPoll(report, now)) drafts.push_back(*draft);
     }
-    const Status written = drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
+    const Status written = drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts), epoch_);
     if (!written.ok()) LogInfo("the last report was not written: {}", written.ToString());
   }
 
@@ -98,7 +99,19 @@ class LogReporter {
     loaded_.clear();
     read_in_ = 0;
     ask_primary_ms_ = 0;
-    return log_->Connect();
+    RETURN_IF_ERROR(log_->Connect());
+    if (std::exchange(epoch_, log_->found_epoch()) == log_->found_epoch()) return {};
+    for (auto& [source, scheduler] : schedulers_) scheduler.ForgetRecoveryPoint();
+    return {};
+  }
+
+  // Reports are appended only in epoch_, so no recovery point reaches a log that lacks its records.
+  void DropUnchecked(std::vector<ComponentReport>* reports) const {
+    for (ComponentReport& report : *reports) {
+      if (!report.on_epoch || report.checked_in == epoch_) continue;
+      report.captured_us = 0;
+      report.on_epoch(epoch_);
+    }
   }
 
   // An append that has failed, or that of a killed process, may still be committed. Only a later
@@ -152,18 +165,15 @@ class LogReporter {
     return {};
   }
 
-  // Learns its rate limit, and its epoch.
+  // Learns its rate limit.
   void AskPrimary(PollTime now) {
     if (now.mono_ms < ask_primary_ms_) return;
     ask_primary_ms_ = now.mono_ms + kRecoveryPointEveryMs;
     const Result<v1::StatusResponse> primary = log_->PrimaryStatus();
     if (!primary.ok()) return LogDebug("cannot ask the primary: {}", primary.status().ToString());
-    const uint64_t epoch = primary->logs(0).epoch();
     const auto mirrors =
         std::ranges::count(primary->logs(0).peers(), true, &v1::PeerStatus::connected);
     link_limit_ = primary->blob_limit() / static_cast<uint64_t>(std::max<int64_t>(mirrors, 1));
-    if (std::exchange(epoch_, epoch) == epoch) return;
-    for (auto& [source, scheduler] : schedulers_) scheduler.ForgetOwnReport();
   }
 
   // An agent has at most one capture of each kind.
@@ -178,7 +188,6 @@ class LogReporter {
       return only == nullptr ? std::vector<v1::Draft>()
                              : schedulers_[only->source].Poll(*only, now);
     }
-    AskPrimary(now);
     return ReportScheduler::PollBoth({&schedulers_[files->source], files},
                                      {&schedulers_[rows->source], rows}, now);
   }
@@ -195,7 +204,11 @@ class LogReporter {
   }
 
   Status Write(std::vector<ComponentReport>* reports, PollTime now) {
-    if (log_ == nullptr) RETURN_IF_ERROR(Connect());
+    const auto is_later = [this](const ComponentReport& one) { return one.checked_in > epoch_; };
+    if (log_ == nullptr || log_->acknowledged_in() > epoch_ ||
+        std::ranges::any_of(*reports, is_later))
+      RETURN_IF_ERROR(Connect());
+    DropUnchecked(reports);
     RETURN_IF_ERROR(ReadAgainIfUnsure());
     // A recovery point of one capture would pass for that of the whole log, while another is not
     // named yet.
@@ -232,7 +245,7 @@ class LogReporter {
     }
     standbys_.merge(standbys);
     last_count_ = reports->size();
-    return drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
+    return drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts), epoch_);
   }
 
   // The primary site decides, as it does by `exclude`. Its node knows who may accept a gap.
@@ -294,7 +307,7 @@ class LogReporter {
   int64_t denied_until_ms_ = 0;
   int64_t ask_accepted_ms_ = 0;
   int64_t ask_primary_ms_ = 0;
-  uint64_t epoch_ = 0;       // these two are what the primary has said last
+  uint64_t epoch_ = 0;       // the primary's, when it was last searched
   uint64_t link_limit_ = 0;  // bytes a second for each mirror; 0: none
 };
 
@@ -306,7 +319,7 @@ void ReportScheduler::Load(const std::string& trouble, const std::optional<std::
   has_progress_ = progress.has_value();
   progress_us_ = 0;
   written_ms_.reset();
-  ForgetOwnReport();
+  own_us_ = 0;  // the next report is a record of its own, which marks the end of an outage
   written_ = DecodeCaptureReport(progress.value_or("")).value_or(CaptureReport{});
   checked_ = {written_.wrote, written_.doubt};
   // The recovery point of an earlier process stays true. One in the future comes from a wrong

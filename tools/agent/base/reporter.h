@@ -66,8 +66,9 @@ class ReportScheduler {
   };
   // Poll, for the two captures of one agent. One record may carry both reports.
   static std::vector<v1::Draft> PollBoth(Capture files, Capture rows, PollTime now);
-  // The next report is a record of its own. It marks the end of an outage.
-  void ForgetOwnReport() { own_us_ = 0; }
+  // The log may have lost the records behind the newest recovery point. The next Load takes its
+  // own.
+  void ForgetRecoveryPoint() { until_us_ = 0; }
 
  private:
   // Returns the alarms that have lasted long enough to be reported.

@@ -31,7 +31,7 @@ v1::Draft WriterDraft(const std::string& item, std::string payload) {
 WriterWatch::WriterWatch(const common::AgentConfig& config, std::string source, bool accept)
     : source_(std::move(source)),
       appends_as_("agent/" + config.name + "/" + source_),
-      cluster_(config.nodes),
+      cluster_(config.nodes, Sight::kLocal),
       follower_(&cluster_, config.log),
       reader_(&follower_, source_),
       self_{.instance = common::InstanceOfThisProcess()},

@@ -7,6 +7,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/cause.h"
+#include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
@@ -45,7 +46,7 @@ Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string 
     : source_(std::move(source)),
       mapping_(mapping),
       stop_(std::move(stop)),
-      cluster_(std::move(nodes)),
+      cluster_(std::move(nodes), Sight::kLocal),
       follower_(&cluster_, std::move(log)),
       transfers_(&follower_, {upload.timeout, upload.bytes_per_s, &claims_},
                  &mapping->attachments(), &disk_, stop_) {}
@@ -85,7 +86,7 @@ Status Recorder::Load(const DiffersFn& differs) {
                    client::ReadSourcePosition(&follower_, source_, deadline));
   // Read as of an index that includes this position. Another node may answer, and may be behind.
   const client::NodeView* best = cluster_.BestReader(log);
-  const uint64_t committed = best == nullptr ? 0 : best->Log(log)->commit_index();
+  const uint64_t committed = best == nullptr ? 0 : client::ReadableIndex(*best->Log(log));
   v1::AsOf as_of;
   if (const uint64_t index = std::max(last.index(), committed); index > 0) as_of.set_index(index);
 
@@ -123,6 +124,13 @@ Status Recorder::Load(const DiffersFn& differs) {
   };
   RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, kMountsPrefix + source_, take_mounts));
   RETURN_IF_ERROR(LoadSuspects(as_of));
+  RETURN_IF_ERROR(ReadLog([this](history::LogReader* reader) -> Status {
+    ASSIGN_OR_RETURN(std::set<uint64_t> absent, reader->NeverArrived());
+    has_lost_ = has_lost_ || !std::ranges::includes(never_arrived_, absent);
+    never_arrived_ = std::move(absent);
+    return {};
+  }));
+  has_lost_ = has_lost_ || last.position() < position_;
 
   Adopt(std::move(others), differs);
   mounts_.clear();
@@ -136,6 +144,16 @@ Status Recorder::Load(const DiffersFn& differs) {
   loaded_as_of_ = as_of;
   known_at_ = as_of.index();
   loaded_ = true;
+  return {};
+}
+
+// Another primary may have all records, and yet lack their contents.
+Status Recorder::CheckEpoch(uint64_t epoch, uint64_t before) {
+  follower_.Failed();  // a primary that was replaced may still answer
+  ASSIGN_OR_RETURN(
+      const v1::SourcePositionResponse last,
+      client::ReadSourcePosition(&follower_, source_, client::Deadline::After(kPatience)));
+  if (last.position() != position_ || (before != 0 && !SamePrimary(epoch, before))) loaded_ = false;
   return {};
 }
 
@@ -259,8 +277,8 @@ Result<std::optional<Document>> Recorder::OfOtherDirectory(const std::string& pa
 
 bool Recorder::IsOutdated(const std::string& path, const files::KnownVersion& known) const {
   const mapping::AttachmentRules& rules = mapping_->attachments();
-  return known.package != PackageOf(path) || (!known.md5 && rules.Uses(HashKind::kMd5)) ||
-         (!known.sha1 && rules.Uses(HashKind::kSha1));
+  return known.package != PackageOf(path) || never_arrived_.contains(known.listed_at) ||
+         (!known.md5 && rules.Uses(HashKind::kMd5)) || (!known.sha1 && rules.Uses(HashKind::kSha1));
 }
 
 Result<std::vector<Document>> Recorder::ReadVersions(const std::string& package,

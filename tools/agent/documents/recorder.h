@@ -41,6 +41,10 @@ class Recorder {
       std::function<void(const std::string& path, const files::KnownVersion& file, bool in_log)>;
   Status Load(const DiffersFn& differs = {});
   bool loaded() const { return loaded_; }
+  // The log is in a new epoch. Afterwards loaded() is false if it must be read again.
+  Status CheckEpoch(uint64_t epoch, uint64_t before);
+  // Whether a Load since the last call has found that the log lacks what it had acknowledged.
+  bool TakeLoss() { return std::exchange(has_lost_, false); }
   const files::KnownFiles& known() const { return known_; }
   // How many records of documents, of all sources, Load could not read.
   uint64_t unreadable() const { return unreadable_; }
@@ -59,7 +63,7 @@ class Recorder {
   Status FindLookalikes(std::set<std::string>* paths);
 
   // Whether a file must be recorded again although it has not changed: the mapping puts it into
-  // another package, or compares it by a hash that its record lacks.
+  // another package, compares it by a hash that its record lacks, or its contents never arrived.
   bool IsOutdated(const std::string& path, const files::KnownVersion& known) const;
 
   // Notes which files a program has written. That counts until their content or deletion is
@@ -162,6 +166,8 @@ class Recorder {
   bool is_writer_ = false;  // OfferWhatFits was called. Another agent must give nothing up
   bool knows_lookalikes_ = false;
   bool loaded_ = false;
+  bool has_lost_ = false;
+  std::set<uint64_t> never_arrived_;  // records, as at Load
   uint64_t position_ = 0;
   v1::AsOf loaded_as_of_;
   files::KnownFiles known_;

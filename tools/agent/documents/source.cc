@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "replicator/base/cause.h"
 #include "replicator/schema/percent.h"
 #include "tools/agent/documents/audit.h"
 #include "tools/agent/documents/backlog_meter.h"
+#include "tools/agent/documents/canary_writer.h"
 #include "tools/agent/documents/confirmation.h"
 #include "tools/agent/documents/ctime_filter.h"
 #include "tools/agent/documents/deleter.h"
@@ -32,8 +32,7 @@
 namespace kembar::documents {
 namespace {
 
-using files::CanaryState, files::CompareCanary, files::OpenForWriting, files::PutCanary,
-    files::Tree;
+using files::CanaryState, files::CompareCanary, files::OpenForWriting, files::Tree;
 
 constexpr int64_t kRetryMs = 1'000;
 // An idle source takes a turn this often, because new rows are safe only after its recovery point.
@@ -72,12 +71,7 @@ class DocumentsSource::Capture {
   // A turn opens the directory once. It keeps working there, even if another file system is mounted
   // over it meanwhile.
   Status Turn() {
-    if (!recorder_.loaded()) {
-      RETURN_IF_ERROR(recorder_.Load());
-      reconcile_at_ns_ = std::min(reconcile_at_ns_, MonoNs());  // not 0: the events still hold
-      writer_.Recheck();
-      places_.Forget();
-    }
+    RETURN_IF_ERROR(FollowLog());
     RETURN_IF_ERROR(auditor_.Load());
     RETURN_IF_ERROR(ctimes_.Load());
     RETURN_IF_ERROR(places_.Load(source_->description));
@@ -93,11 +87,7 @@ class DocumentsSource::Capture {
     TakeHints(tree, std::exchange(hints_, {}));
     RETURN_IF_ERROR(CheckWriter(tree));
     if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
-    if (options_.canary_every_s > 0 && MonoNs() >= canary_at_ns_) {
-      // Report the error but continue: the files can be recorded without a canary.
-      canary_trouble_ = WriteCanary(tree).Prepend(Msg("canary"));
-      canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
-    }
+    if (canary_.WriteIfDue(tree, {other_root_, confirmed_})) candidates_.Touch(kCanaryFile);
     if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
     const Status space = source_->check_space();
     facts_.needs_operator = !space.ok();
@@ -120,6 +110,23 @@ class DocumentsSource::Capture {
     AdvanceRecoveryPoint(began_us);
     if (other_root_ || !vanished_.empty() || !no_space_.ok()) return {};
     return ctimes_.Save(tree, HearsAll() ? began_us : scan_began_us_);
+  }
+
+  // Reads the log again if it may differ from what the recorder knows.
+  Status FollowLog() {
+    const uint64_t epoch = source_->epoch_;
+    if (epoch != facts_.checked_in) RETURN_IF_ERROR(recorder_.CheckEpoch(epoch, facts_.checked_in));
+    const bool reloads = !recorder_.loaded();
+    if (reloads) RETURN_IF_ERROR(recorder_.Load());
+    const bool has_lost = recorder_.TakeLoss();
+    if (has_lost) watermark_ = {};
+    if (reloads || has_lost) {
+      reconcile_at_ns_ = std::min(reconcile_at_ns_, MonoNs());  // not 0: the events still hold
+      writer_.Recheck();
+      places_.Forget();
+    }
+    facts_.checked_in = epoch;
+    return {};
   }
 
   void AdvanceRecoveryPoint(int64_t began_us) {
@@ -156,8 +163,8 @@ class DocumentsSource::Capture {
   int64_t WaitMs() const {
     if (candidates_.has_ready() || recorder_.transfers().waiting()) return 0;
     if (!hints_.files.empty() || !hints_.directories.empty()) return 0;  // they came during a scan
-    int64_t until_ns = std::min({reconcile_at_ns_, rereader_.due_ns(), MonoNs() + kIdleNs});
-    if (options_.canary_every_s > 0) until_ns = std::min(until_ns, canary_at_ns_);
+    int64_t until_ns =
+        std::min({reconcile_at_ns_, rereader_.due_ns(), canary_.due_ns(), MonoNs() + kIdleNs});
     if (!other_root_) until_ns = std::min(until_ns, auditor_.due_ns());
     const int64_t again_ns =
         MonoNs() + 2 * kSecondNs;  // for a recovery point after the newest files
@@ -179,7 +186,7 @@ class DocumentsSource::Capture {
     if (!other_root_ && root_ != tree.id()) {
       root_ = tree.id();
       if (is_whole) writer_.Recheck();  // it may have been filled from an old copy
-      canary_at_ns_ = 0;                // write a canary now: it may have been refused before
+      canary_.MakeDue();                // it may have been refused before
     }
     // A mount raises no inotify event, so look at everything again.
     if (std::exchange(last_root_, tree.id()) != tree.id()) {
@@ -202,26 +209,6 @@ class DocumentsSource::Capture {
     confirmed_ = false;
     confirmation_.Spend(tree);
     recorder_.disk().Note(files::kConfirmFile);  // or a power cut would bring it back
-  }
-
-  // Writes a small file. Its age in the mirror's log shows how far behind the capture is.
-  Status WriteCanary(const Tree& tree) {
-    // A wrong directory, such as an empty mount point, must not get a canary.
-    if (other_root_) {
-      return Status(Code::kPrecondition,
-                    Msg("not written, because this is not the known directory"))
-          .Because(Cause::kFolderGone);
-    }
-    // A missing canary hints at a wrong directory, and a new one would hide that. The exception is
-    // the first canary after the source has moved here, because it need not have come along.
-    if (!writer_.SpendNewCanary() && CompareCanary(tree, known_) == CanaryState::kGone &&
-        !confirmed_) {
-      return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
-    }
-    ASSIGN_OR_RETURN(facts_.may_write, PutCanary(tree, options_.Source(), &files_behind_us_));
-    if (!facts_.may_write) return {};
-    candidates_.Touch(kCanaryFile);
-    return {};
   }
 
   // ---- Finding changes --------------------------------------------------------------------------
@@ -469,8 +456,7 @@ class DocumentsSource::Capture {
     facts_.recorded_us = WallUs();
     source_->on_recorded(path, known_.at(path));
     const int64_t mtime_ns = known_.at(path).mtime_ns;
-    if (path == kCanaryFile) facts_.canary_us = mtime_ns / 1'000 + files_behind_us_;
-    if (path == kCanaryFile) ++facts_.canaries;
+    if (path == kCanaryFile) canary_.NoteRecorded(mtime_ns);
     if (!files::IsTimeLimit(mtime_ns)) return;
     source_->on_note(false, EncodePath(path) + ": its time is not within the years 1677 to 2262, " +
                                 "so the nearest of these is recorded");
@@ -500,7 +486,7 @@ class DocumentsSource::Capture {
   void Report(const Status& result, const char* state = "watching") {
     const Status& trouble = result.ok() ? no_space_ : result;
     failing_ = !trouble.ok();
-    troubles_.NoteFailure(trouble.ok() ? canary_trouble_ : trouble);
+    troubles_.NoteFailure(trouble.ok() ? canary_.trouble() : trouble);
     Publish(trouble.ok() ? state : "waiting");
   }
 
@@ -586,9 +572,7 @@ class DocumentsSource::Capture {
   // concluded from their absence until that scan.
   int64_t reconcile_at_ns_ = 0;
   int64_t reset_count_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
-  int64_t canary_at_ns_ = 0;
-  int64_t files_behind_us_ = 0;  // see PutCanary
-  Status canary_trouble_;
+  CanaryWriter canary_{&options_, &known_, &writer_, &facts_};
 };
 
 void DocumentsSource::Run(const std::stop_token& stop) {

@@ -14,7 +14,7 @@
 // any file is recorded. Files precede deletions, so that a renamed file can get its new name before
 // the old one counts as lost. The recovery point moves last, after the disk is synced.
 //
-// Thread-safety: one thread calls Run. Any thread may call status, AskAudit and Wake.
+// Thread-safety: one thread calls Run. Any thread may call status, AskAudit, NoteEpoch and Wake.
 #pragma once
 
 #include <atomic>
@@ -83,6 +83,7 @@ struct SourceStatus {
   int64_t reconciled_us = 0;
   int64_t caught_up_us = 0;  // at this time, no change was waiting
   int64_t captured_us = 0;   // the log has every file that was written before this time
+  uint64_t checked_in = 0;   // as in ComponentReport
   int64_t departed_us = 0;   // as in CaptureReport
   std::string waits_for;     // the file that has kept captured_us back; percent-encoded
   int64_t canary_us = 0;     // when the newest canary of the log was written
@@ -112,6 +113,10 @@ class DocumentsSource {
     audit_asked_ = true;
     watcher_.Wake();
   }
+  // As ComponentReport::on_epoch.
+  void NoteEpoch(uint64_t epoch) {
+    if (epoch_.exchange(epoch) != epoch) watcher_.Wake();
+  }
   // Makes Run look at `gate` soon.
   void Wake() { watcher_.Wake(); }
 
@@ -140,6 +145,7 @@ class DocumentsSource {
   InotifyWatcher watcher_;
   FolderWatch folder_watch_{options_.dir};
   std::atomic<bool> audit_asked_ = false;
+  std::atomic<uint64_t> epoch_ = 0;
   mutable std::mutex mutex_;
   SourceStatus shown_;  // guarded by mutex_
 };

@@ -111,6 +111,8 @@ Component MakePostgres(const common::AgentConfig& config, FirstStart first) {
     stats.accepted = context->accepted_tables;
     ComponentReport current = ReportOf(stats, *context->config.postgres, WallUs(), page);
     current.sure_ms = seen.sure_ms;
+    current.checked_in = stats.checked_in;
+    current.on_epoch = [context](uint64_t epoch) { context->epoch = epoch; };
     current.on_accepted = [context](AcceptedGaps tables) {
       const MutexLock accepting(&context->mutex);
       context->accepted_tables = std::move(tables);
@@ -163,6 +165,7 @@ Status Session::Run() {
   RETURN_IF_ERROR(NoteWrongSetup(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
   ASSIGN_OR_RETURN(const SourceCursor before, log_.ReadCursor());
+  if (before.position < stats_.position) stats_.captured_us = 0;  // the log has lost records
   // Only a log without a finished transaction at its end can be in its initial sync.
   if (before.marker.lsn == 0 || !before.marker.last) {
     RETURN_IF_ERROR(NoteWrongSetup(CheckSpaceForRows(context_->config)));
@@ -182,7 +185,8 @@ Status Session::Run() {
   if (plan.discontinues) RETURN_IF_ERROR(NoteGap(plan));
   ASSIGN_OR_RETURN(const SourceCursor cursor,
                    log_.Fence(drafts, plan.discontinues ? std::optional(plan.stream) : std::nullopt,
-                              before.position));
+                              before.position, stats_.slot.synchronous));
+  stats_.checked_in = cursor.epoch;
   context_->writer->Claimed();
   context_->diverged = false;
   if (!plan.discontinues && cursor.marker != facts.marker) {

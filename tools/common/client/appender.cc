@@ -61,12 +61,13 @@ Status Appender::Start() {
   return Status::Ok();
 }
 
-Status Appender::Append(uint64_t position, std::vector<v1::Draft> drafts) {
+Status Appender::Append(uint64_t position, std::vector<v1::Draft> drafts, bool await_commit) {
   CHECK(position > last_position_);
   auto request = RequestFor<v1::AppendRequest>(options_.log);
   request.set_source(options_.source);
   request.set_position(position);
   request.set_after_position(last_position_);
+  request.set_await_commit(await_commit);
   for (v1::Draft& draft : drafts) *request.add_drafts() = std::move(draft);
   const size_t bytes = request.ByteSizeLong();
   RETURN_IF_ERROR(WaitUntil([&] {

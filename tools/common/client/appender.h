@@ -47,8 +47,9 @@ class Appender {
   uint64_t last_position() const { return last_position_; }
 
   // Takes one atomic batch. Waits while the window is full. `position` must be higher than in every
-  // earlier call. After a failure, every call returns the same failure.
-  Status Append(uint64_t position, std::vector<v1::Draft> drafts);
+  // earlier call. After a failure, every call returns the same failure. `await_commit` is as in
+  // AppendRequest.
+  Status Append(uint64_t position, std::vector<v1::Draft> drafts, bool await_commit = false);
   // Waits until everything is acknowledged.
   Status Finish();
   // Sends and receives until `reached` returns true or `deadline` has come. A thread that changes

@@ -65,7 +65,9 @@ inline Millis PatienceFor(Millis timeout) {
 
 class ChannelPool {
  public:
-  explicit ChannelPool(Millis patience = kUsualPatience) : patience_(patience) {}
+  explicit ChannelPool(Millis patience = kUsualPatience, Sight sight = Sight::kCommitted)
+      : patience_(patience), sight_(sight) {}
+  Sight sight() const { return sight_; }
   Millis patience() const { return patience_; }
 
   // Connects when first used; the same address gives the same connection.
@@ -76,7 +78,7 @@ class ChannelPool {
       const auto expected = institutions_.find(address);
       const auto channel =
           Connect(address, static_cast<int>(std::min<int64_t>(patience_.count(), INT_MAX)),
-                  expected == institutions_.end() ? std::nullopt : expected->second);
+                  expected == institutions_.end() ? std::nullopt : expected->second, sight_);
       node = std::make_shared<NodeStubs>(
           NodeStubs{address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
                     v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
@@ -127,6 +129,7 @@ class ChannelPool {
 
  private:
   const Millis patience_;
+  const Sight sight_;
   std::mutex mutex_;
   std::map<std::string, Deadline> unanswered_;
   std::map<std::string, std::optional<std::string>> institutions_;  // by address

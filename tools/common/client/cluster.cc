@@ -20,6 +20,7 @@
 #include "tools/common/client/hub_nodes.h"
 #include "tools/common/client/lost_site_watch.h"
 #include "tools/common/client/mentions.h"
+#include "tools/common/client/reader.h"
 
 namespace kembar::client {
 namespace {
@@ -533,7 +534,7 @@ const NodeView* Cluster::BestReader(const std::string& log) const {
   const auto rank = [&log](const NodeView& view) {
     const v1::LogStatus& status = *view.Log(log);
     const bool primary = status.role() == v1::ROLE_PRIMARY;
-    return std::pair(primary, primary ? status.epoch() : status.commit_index());
+    return std::pair(primary, primary ? status.epoch() : ReadableIndex(status));
   };
   const NodeView* best = nullptr;
   for (const NodeView& view : nodes_) {
@@ -552,12 +553,24 @@ std::vector<std::shared_ptr<NodeStubs>> Cluster::Holders(const std::string& log,
   return holders;
 }
 
+// It names itself as the primary, but has the role of a mirror until it has a promise.
+void Cluster::TellRestartedPrimary(const std::string& log) {
+  const NodeView* const best = BestReader(log);
+  if (best == nullptr || best->Log(log)->primary() != best->name) return;
+  auto request = RequestFor<v1::StatusRequest>(log);
+  request.set_awaits_primary(true);
+  Call(Stubs(best->address)->admin.get(), &v1::Admin::Stub::Status, request, kBriefRefresh, Msg())
+      .status()
+      .IgnoreError();  // the next round tells it again
+}
+
 Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const Deadline& deadline) {
   Backoff backoff;
   while (true) {
     Status status = Refresh(kBriefRefresh);
     if (status.ok()) {
       if (const NodeView* primary = Primary(log)) return primary;
+      if (channels_->sight() == Sight::kLocal) TellRestartedPrimary(log);
       status = Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}),
                       Msg("this shows what to do: kembarctl status"));
     }

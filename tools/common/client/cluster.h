@@ -35,6 +35,11 @@ inline constexpr Millis kBriefRefresh{2'000};
 // "Jambi" where the node says "jambi".
 bool IsSame(const std::string& a, const std::string& b);
 
+// The last record that the caller who got this status can read.
+inline uint64_t ReadableIndex(const v1::LogStatus& log) {
+  return std::max(log.commit_index(), log.local_index());
+}
+
 struct NodeView {
   std::string name;     // empty: it did not answer, and no other node knows this address
   std::string address;  // the address at which it was asked
@@ -67,8 +72,10 @@ struct AbsenceRules {
 
 class Cluster {
  public:
-  explicit Cluster(std::vector<std::string> seeds)
-      : seeds_(std::move(seeds)), channels_(std::make_shared<ChannelPool>()), owns_pool_(true) {}
+  explicit Cluster(std::vector<std::string> seeds, Sight sight = Sight::kCommitted)
+      : seeds_(std::move(seeds)),
+        channels_(std::make_shared<ChannelPool>(kUsualPatience, sight)),
+        owns_pool_(true) {}
   Cluster(std::vector<std::string> seeds, std::shared_ptr<ChannelPool> channels)
       : seeds_(std::move(seeds)), channels_(std::move(channels)), owns_pool_(false) {}
 
@@ -145,6 +152,7 @@ class Cluster {
   // The absent sites for which Refresh need not wait.
   std::set<std::string> NotAwaited(const std::vector<NodeView>& views) const;
   Status CheckVersions() const;
+  void TellRestartedPrimary(const std::string& log);
   // Returns a view for each address that is known, or that the answers mention.
   std::vector<NodeView> Discover(Millis longest);
   // Returns the nodes to ask after `views`. Sites that cannot be asked are appended to `views`.

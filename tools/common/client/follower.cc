@@ -142,8 +142,8 @@ Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
 }
 
 Result<v1::AppendResponse> AppendNext(PrimaryFollower* follower, const std::string& source,
-                                      std::vector<v1::Draft> drafts, uint64_t* last,
-                                      Millis timeout) {
+                                      std::vector<v1::Draft> drafts, uint64_t* last, Millis timeout,
+                                      uint64_t epoch) {
   if (*last == 0) {
     ASSIGN_OR_RETURN(const v1::SourcePositionResponse answer,
                      ReadSourcePosition(follower, source, Deadline::After(timeout)));
@@ -156,6 +156,7 @@ Result<v1::AppendResponse> AppendNext(PrimaryFollower* follower, const std::stri
   auto request = RequestFor<v1::AppendRequest>(follower->log());
   request.set_source(source);
   request.set_position(*last);
+  request.set_epoch(epoch);
   for (v1::Draft& draft : drafts) *request.add_drafts() = std::move(draft);
   return AppendOnce(follower, request, timeout);
 }

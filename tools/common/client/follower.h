@@ -65,9 +65,10 @@ Result<v1::AppendResponse> AppendOnce(PrimaryFollower* follower, const v1::Appen
 
 // Appends one batch under the next position of `source`. `last` remembers the position; 0: it is
 // not known yet. Use it only for records that may be repeated, such as a current state.
+// `epoch` is as in AppendRequest.
 Result<v1::AppendResponse> AppendNext(PrimaryFollower* follower, const std::string& source,
-                                      std::vector<v1::Draft> drafts, uint64_t* last,
-                                      Millis timeout);
+                                      std::vector<v1::Draft> drafts, uint64_t* last, Millis timeout,
+                                      uint64_t epoch = 0);
 // Asks the primary for the last position of a source.
 Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
                                                       const std::string& source,

@@ -29,7 +29,7 @@ std::string Actor() {
 struct LogHandle::Connection {
   std::unique_ptr<Cluster> cluster;
   std::string log;
-  bool warned_uncommitted = false;
+  bool warned_uncommitted = false, warned_one_site = false;
   std::unique_ptr<PrimaryFollower> follower;
   std::map<std::string, uint64_t> positions;  // source -> the last position that Append chose
 };
@@ -67,9 +67,18 @@ LogHandle LogHandle::AskingWholeHub() const {
   return WithNewConnection(std::move(changed));
 }
 
+LogHandle LogHandle::WithSight(Sight sight) const {
+  Options changed = options_;
+  changed.sight = sight;
+  return WithNewConnection(std::move(changed));
+}
+
 LogHandle LogHandle::OfLog(std::string log) const {
-  return WithNewConnection(
-      {options_.nodes, std::move(log), timeout(), /*only_these=*/false, options_.awaits_absent});
+  return WithNewConnection({.nodes = options_.nodes,
+                            .log = std::move(log),
+                            .timeout = timeout(),
+                            .awaits_absent = options_.awaits_absent,
+                            .sight = options_.sight});
 }
 
 LogHandle LogHandle::OfNodes(std::string nodes) const {
@@ -93,8 +102,8 @@ Result<Cluster*> LogHandle::Connect(const std::vector<std::string>& lost) const 
                       Msg("to set up this server: sudo kembarctl init. To ask another one: {}",
                           {Msg("--node HOST:PORT, or once: export KEMBAR_NODE=HOST:PORT")}));
   }
-  auto fresh = std::make_unique<Cluster>(std::move(addresses),
-                                         std::make_shared<ChannelPool>(PatienceFor(timeout())));
+  auto fresh = std::make_unique<Cluster>(
+      std::move(addresses), std::make_shared<ChannelPool>(PatienceFor(timeout()), options_.sight));
   fresh->LimitToLog(options_.log);
   if (options_.only_these) fresh->DisableDiscovery();
   if (options_.awaits_absent) fresh->AwaitAbsentSites();
@@ -153,11 +162,11 @@ Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
     stubs->losses = losses_;
   // Without a primary, nobody commits the records that a mirror holds beyond its commit index.
   const bool more = cluster()->Primary(connection_->log) == nullptr &&
-                    status->durable_index() > status->commit_index();
+                    status->durable_index() > ReadableIndex(*status);
   if (more && !std::exchange(connection_->warned_uncommitted, true)) {
     audience_->Note(
         Msg("note: {} holds {} more {record|records}, which can be read only after a failover",
-            {node->name, CountMsg(status->durable_index() - status->commit_index())}));
+            {node->name, CountMsg(status->durable_index() - ReadableIndex(*status))}));
   }
   return stubs;
 }
@@ -180,8 +189,13 @@ Result<v1::AppendResponse> LogHandle::Append(v1::Draft draft, const std::string&
                                              uint64_t position) const {
   ASSIGN_OR_RETURN(PrimaryFollower * follower, Follower());
   if (position == 0) {
-    return AppendNext(follower, source, {std::move(draft)}, &connection_->positions[source],
-                      timeout());
+    auto appended = AppendNext(follower, source, {std::move(draft)},
+                               &connection_->positions[source], timeout());
+    if (appended.ok() && appended->uncommitted() &&
+        !std::exchange(connection_->warned_one_site, true))
+      audience_->Note(
+          Msg("This holds at this site only, until the link to the other site returns."));
+    return appended;
   }
   auto request = RequestFor<v1::AppendRequest>(follower->log());
   request.set_source(source);

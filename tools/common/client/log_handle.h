@@ -36,6 +36,7 @@ class LogHandle {
     bool only_these = false;    // the other sites of the log are not asked
     bool awaits_absent = true;  // see Cluster::AwaitAbsentSites
     bool whole_hub = false;     // see Cluster::AskWholeHub
+    Sight sight = Sight::kCommitted;
   };
   LogHandle() = default;  // it must be assigned before it is used
   // `audience` must outlive all copies.
@@ -49,6 +50,7 @@ class LogHandle {
   // Copies with a connection of their own.
   LogHandle NotAwaitingAbsentSites() const;  // except for the site of at(); see cluster.h
   LogHandle AskingWholeHub() const;
+  LogHandle WithSight(Sight sight) const;
   LogHandle OfLog(std::string log) const;
   LogHandle OfNodes(std::string nodes) const;
   LogHandle OfOnlyNode(std::string address) const;
@@ -77,6 +79,7 @@ class LogHandle {
   Result<PrimaryFollower*> Follower() const;
   Result<std::shared_ptr<NodeStubs>> Primary() const;
   // Appends one record and waits until it is acknowledged. If `position` is 0, chooses a new one.
+  // If the record is not committed, the audience is told so.
   Result<v1::AppendResponse> Append(v1::Draft draft, const std::string& source = OwnSource(),
                                     uint64_t position = 0) const;
   // The same for a new version of an item, from this operator.

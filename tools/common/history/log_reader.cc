@@ -285,6 +285,17 @@ Result<uint64_t> LogReader::IndexAt(int64_t time_us, uint64_t last) {
   return SearchTime(read, std::min(last, first.commit_index()), time_us);
 }
 
+Result<std::set<uint64_t>> LogReader::NeverArrived() const {
+  if (!node_) return std::set<uint64_t>();
+  const auto answer = client::Call(
+      node_->blob.get(), &v1::Blob::Stub::NeverArrived, client::RequestFor<v1::ChunksRequest>(log_),
+      deadline().Within(node_->silence).remaining(), Msg::Plain(node_->address));
+  // No primary runs ahead of a site without Feature::kRunningAhead.
+  if (answer.status().code() == Code::kUnimplemented) return std::set<uint64_t>();
+  RETURN_IF_ERROR(Explained(answer.status()));
+  return std::set<uint64_t>(std::from_range, answer->indices());
+}
+
 Result<client::Needs> LogReader::NeedsOf(const v1::AsOf& as_of,
                                          const std::vector<std::string>& packages) {
   LogReader then = AsOf(as_of);

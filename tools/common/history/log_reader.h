@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -91,6 +92,8 @@ class LogReader : public LogHistory {
   // It may list more than `search` asks for.
   Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of,
                                             const v1::ListPackagesRequest& search = {});
+  // The records of the versions of files that count as not yet recorded (Blob.NeverArrived).
+  Result<std::set<uint64_t>> NeverArrived() const;
   // Asks client::FindNeeds.
   virtual Result<client::Needs> NeedsOf(const v1::AsOf& as_of,
                                         const std::vector<std::string>& packages);

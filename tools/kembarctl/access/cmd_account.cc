@@ -125,6 +125,7 @@ struct AccountAdded {
   std::string log, page;
   uint64_t packages = 0;
   std::string password;  // empty: the operator has chosen it
+  bool at_one_site = false;
 
   common::Json Json() const {
     return {{"name", account.name},
@@ -137,8 +138,11 @@ struct AccountAdded {
   }
   std::string Text() const {
     std::string text =
-        SayLine("{name} can log in at every site, and sees {packages} {package|packages}.",
-                account.name, packages);
+        at_one_site
+            ? SayLine("{name} can log in here, and sees {packages} {package|packages}.",
+                      account.name, packages)
+            : SayLine("{name} can log in at every site, and sees {packages} {package|packages}.",
+                      account.name, packages);
     if (!page.empty()) text += SayLine("The committee's page: {page}", page);
     if (!password.empty())
       text += SayLine("The password, which is shown only now: {password}", password);
@@ -171,16 +175,19 @@ Result<AccountAdded> RunAccountAdd(Context* context, const AccountOptions& optio
   ASSIGN_OR_RETURN(account.password, HashPassword(password, RandomBytes(kSaltBytes)));
   const std::string payload = EncodeAccount(account);
   RETURN_IF_ERROR(DecodeAccount(account.name, payload).status());
-  RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, payload).status());
-  return AccountAdded{account, context->handle.log(), office::PageAddressIn(common::kConfigDir),
-                      packages, made ? password : ""};
+  ASSIGN_OR_RETURN(const auto appended, context->handle.Put(kNoPackage, item, payload));
+  return AccountAdded{account,  context->handle.log(), office::PageAddressIn(common::kConfigDir),
+                      packages, made ? password : "",  appended.uncommitted()};
 }
 
 struct AccountRemoved {
   std::string name, log;
+  bool at_one_site = false;
 
   common::Json Json() const { return {{"name", name}, {"log", log}}; }
   std::string Text() const {
+    if (at_one_site)
+      return SayLine("{name} is logged out here, but can still log in at the other site.", name);
     return SayLine("{name} cannot log in any more, and is logged out.", name);
   }
 };
@@ -198,8 +205,8 @@ Result<AccountRemoved> RunAccountRemove(Context* context, const AccountOptions& 
   draft.set_kind(v1::RECORD_KIND_DELETE);
   draft.set_package(kNoPackage);
   draft.set_item(kAccountPrefix + name);
-  RETURN_IF_ERROR(context->handle.Append(std::move(draft)).status());
-  return AccountRemoved{name, context->handle.log()};
+  ASSIGN_OR_RETURN(const auto appended, context->handle.Append(std::move(draft)));
+  return AccountRemoved{name, context->handle.log(), appended.uncommitted()};
 }
 
 Result<PageAccounts> RunAccountList(Context* context) { return ListPageAccounts(context->handle); }

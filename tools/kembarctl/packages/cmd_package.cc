@@ -229,7 +229,13 @@ PackageAtSite AskSite(client::Cluster* cluster, const client::NodeView& view,
   const auto read =
       view.reachable ? ReadPackage(*cluster->Stubs(view.address), request) : view.error;
   if (!read.ok()) return {.name = view.label(), .error = read.status().ToString()};
-  return {view.label(), read->package(), client::NotStored(*read)};
+  PackageAtSite site{view.label(), read->package(), client::NotStored(*read)};
+  for (const auto& own : read->items()) site.versions.emplace(own.item(), own.index());
+  for (const auto& needed : read->documents()) {
+    uint64_t& index = site.versions[needed.item()];
+    index = std::max(index, needed.index());
+  }
+  return site;
 }
 
 struct ShowOptions {
@@ -269,11 +275,13 @@ void AddItems(const v1::ShowPackageResponse& answer, bool with_payload, ShownPac
 }
 
 std::vector<std::string> StoredIn(const std::vector<PackageAtSite>& sites,
-                                  const std::string& item) {
+                                  const PackageItem& document) {
   std::vector<std::string> names;
   for (const PackageAtSite& site : sites) {
-    if (site.error.empty() && std::ranges::count(site.missing, item) == 0)
-      names.push_back(site.name);
+    // A site that lacks the record does not know that it lacks the content.
+    const auto known = site.versions.find(document.item);
+    if (known == site.versions.end() || known->second < document.index) continue;
+    if (!std::ranges::contains(site.missing, document.item)) names.push_back(site.name);
   }
   return names;
 }
@@ -297,7 +305,7 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, ShownPa
   for (PackageItem& one : shown->items) {
     if (files.contains(one.item)) one.file = files[one.item];
     if (!one.file && !one.needed_by) continue;
-    one.stored_in = StoredIn(shown->sites, one.item);
+    one.stored_in = StoredIn(shown->sites, one);
     absent.erase(one.item);
   }
   // Documents that a row refers to and that never arrived become items of their own.

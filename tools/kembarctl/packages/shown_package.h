@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -47,6 +48,7 @@ struct PackageAtSite {
   v1::Package package = {};
   std::vector<std::string> missing = {};  // see client::NotStored
   std::string error = {};                 // why the site gave no answer; empty: it gave one
+  std::map<std::string, uint64_t> versions = {};  // the newest record of each item that it has
 };
 
 // What the state of the log says about files that it does not have.

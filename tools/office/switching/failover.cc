@@ -39,6 +39,7 @@ void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
   fact->documents = {.checked_to = documents.checked_to(),
                      .missing = documents.missing(),
                      .packages = {documents.packages().begin(), documents.packages().end()}};
+  fact->documents.never_arrived = documents.never_arrived();
   const v1::DamageHeld& damage = answer.damage();
   fact->documents.damaged_records = damage.records();
   fact->documents.damaged_packages = {damage.packages().begin(), damage.packages().end()};

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <future>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "replicator/base/escape.h"
@@ -91,6 +92,72 @@ Status FollowRows(history::LogReader* history, client::Needs needs, const Transi
                                    flaw == Flaw::kNoRow      ? Msg("no row has this number")
                                    : flaw == Flaw::kNotWhole ? Msg("its record cannot be read")
                                                              : Msg("its row names no file")});
+  }
+  return {};
+}
+
+// A file without a whole version leaves the list, and is named as missing.
+Status TakeArrivedVersions(history::LogReader* history, const std::vector<std::string>& packages,
+                           DocumentSnapshot* found, uint64_t asked_for) {
+  ASSIGN_OR_RETURN(std::set<uint64_t> absent, history->NeverArrived());
+  absent.erase(asked_for);
+  if (absent.empty()) return {};
+  found->contents_to = *absent.begin() - 1;
+  const auto is_absent = [&absent](const auto& one) { return absent.contains(one.index); };
+  std::map<std::string, files::PlacedDocument> lacking;  // by item
+  for (const files::PlacedDocument& one : found->documents | std::views::filter(is_absent))
+    lacking[DocumentItem(EncodePath(one.document.path))] = one;
+  if (lacking.empty()) return {};
+  ReferencedDocuments& referenced = found->referenced;
+  std::erase_if(found->documents, is_absent);
+  std::erase_if(referenced.documents, is_absent);
+  ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(history, packages, *found));
+  ASSIGN_OR_RETURN(VersionsByItem versions,
+                   VersionsOfFiles(history, {std::from_range, std::views::keys(lacking)}));
+  for (const auto& [item, placed] : lacking) {
+    const std::string& path = placed.document.path;
+    const auto& [needed_by, stated] = needs.documents[item];
+    const std::string package = needed_by.empty() ? placed.package : needed_by;
+    std::erase_if(referenced.differing, [&](const auto& one) { return one.path == path; });
+    const LoggedContents contents = ContentsOf(versions[item]);
+    const auto whole = std::ranges::find_if(contents, [&](const LoggedContent& one) {
+      return one.index < placed.index && !is_absent(one);
+    });
+    if (whole == contents.end()) {
+      if (files::IsOwnFile(path)) continue;
+      referenced.dangling.push_back({package, path, Msg("its contents never arrived")});
+      referenced.stated_of_dangling[path] = stated;
+      continue;
+    }
+    found->documents.push_back(PlacedOf(*whole));
+    if (!files::IsOwnFile(path)) found->outdated.push_back({package, path, {}});
+    const Flaw flaw = MismatchOf(*whole, stated);
+    referenced.NoteIfDiffers(package, path, flaw);
+    if (flaw == Flaw::kNone) found->good.judged.insert(common::JsonPath(path));
+  }
+  return {};
+}
+
+Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::string>& packages,
+                           DocumentSnapshot* found, uint64_t asked_for) {
+  ASSIGN_OR_RETURN(const auto suspects, files::SuspectContents::Read(history));
+  const auto is_suspect = [&](const auto& one) {
+    return one.index != asked_for && suspects.Has(one.document);
+  };
+  if (std::ranges::none_of(found->documents, is_suspect)) return {};
+  ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(history, packages, *found));
+  for (files::PlacedDocument& placed : found->documents) {
+    if (!is_suspect(placed)) continue;
+    const std::string path = placed.document.path;
+    const Msg why = Msg("--path {} --as-of {} restores the suspect version",
+                        {ShellWord(common::JsonPath(path)), placed.index});
+    const auto& [needed_by, stated] = needs.documents[DocumentItem(EncodePath(path))];
+    ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(history, stated, &placed));
+    if (!taken) continue;
+    found->trusted.push_back({needed_by.empty() ? placed.package : needed_by, path, why});
+    found->good.judged.insert(common::JsonPath(path));
+    if (MismatchOf(placed.document, stated) == Flaw::kNone)
+      std::erase_if(found->referenced.differing, [&](const auto& one) { return one.path == path; });
   }
   return {};
 }
@@ -192,28 +259,10 @@ Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
   return found;
 }
 
-Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::string>& packages,
-                           DocumentSnapshot* found, uint64_t asked_for) {
-  ASSIGN_OR_RETURN(const auto suspects, files::SuspectContents::Read(history));
-  const auto is_suspect = [&](const auto& one) {
-    return one.index != asked_for && suspects.Has(one.document);
-  };
-  if (std::ranges::none_of(found->documents, is_suspect)) return {};
-  ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(history, packages, *found));
-  for (files::PlacedDocument& placed : found->documents) {
-    if (!is_suspect(placed)) continue;
-    const std::string path = placed.document.path;
-    const Msg why = Msg("--path {} --as-of {} restores the suspect version",
-                        {ShellWord(common::JsonPath(path)), placed.index});
-    const auto& [needed_by, stated] = needs.documents[DocumentItem(EncodePath(path))];
-    ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(history, stated, &placed));
-    if (!taken) continue;
-    found->trusted.push_back({needed_by.empty() ? placed.package : needed_by, path, why});
-    found->good.judged.insert(common::JsonPath(path));
-    if (MismatchOf(placed.document, stated) == Flaw::kNone)
-      std::erase_if(found->referenced.differing, [&](const auto& one) { return one.path == path; });
-  }
-  return {};
+Status TakeSoundVersions(history::LogReader* history, const std::vector<std::string>& packages,
+                         DocumentSnapshot* found, uint64_t asked_for) {
+  RETURN_IF_ERROR(TakeArrivedVersions(history, packages, found, asked_for));
+  return TakeTrustedVersions(history, packages, found, asked_for);
 }
 
 Msg TrustedMsg(const std::set<std::string>& paths) {

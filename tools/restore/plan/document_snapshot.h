@@ -78,6 +78,9 @@ struct DocumentSnapshot {
   std::optional<uint64_t> end_before_cut = {};
   GoodFiles good = {};
   std::vector<files::DocumentTrouble> trusted = {};  // they have not got their suspect contents
+  // They come back in their last whole version, because their newest contents never arrived.
+  std::vector<files::DocumentTrouble> outdated = {};
+  uint64_t contents_to = kNewestRecord;  // up to this record, all contents have arrived
 };
 
 // Returns all versions of these documents, in any order.
@@ -99,10 +102,11 @@ Result<client::Needs> NeedsOfRestoredRows(history::LogReader* history,
 Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
                                               const std::vector<std::string>& packages,
                                               const v1::AsOf& as_of, const Transit& transit);
-// The last step of each list: puts trusted versions in the place of suspect ones (suspects.h).
-// The version in the record `asked_for` stays, because a person has named it.
-Status TakeTrustedVersions(history::LogReader* history, const std::vector<std::string>& packages,
-                           DocumentSnapshot* found, uint64_t asked_for = 0);
+// The last step of each list: puts whole versions in the place of those that never arrived, and
+// trusted ones in the place of suspect ones (suspects.h). The version in the record `asked_for`
+// stays, because a person has named it.
+Status TakeSoundVersions(history::LogReader* history, const std::vector<std::string>& packages,
+                         DocumentSnapshot* found, uint64_t asked_for = 0);
 Msg TrustedMsg(const std::set<std::string>& paths);
 // Why a row's file does not come back. `is_too_new`: Transit has excluded its versions.
 inline Msg WhyNoVersion(bool is_too_new) {

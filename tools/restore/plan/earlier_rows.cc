@@ -21,7 +21,7 @@ Result<std::optional<EarlierRows>> FindEarlierRows(const client::LogHandle& hand
   ASSIGN_OR_RETURN(const client::NodeView* const site,
                    handle.at().empty() ? handle.BestNode() : handle.Site(handle.at()));
   const v1::LogStatus* const held = site->Log(handle.log());
-  const uint64_t last = std::max(now->index, held == nullptr ? 0 : held->commit_index());
+  const uint64_t last = std::max(now->index, held == nullptr ? 0 : client::ReadableIndex(*held));
   ASSIGN_OR_RETURN(const std::optional<Spoiled> spoiled,
                    FindSpoiledRows(&log, package, {.as_of = now->index, .last = last}));
   if (!spoiled) return std::optional<EarlierRows>();

@@ -32,7 +32,8 @@ Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
     if (view.address != node->address) continue;
     const client::NodeView now = handle.cluster()->Ask(view.name);
     RETURN_IF_ERROR(now.error);
-    if (const v1::LogStatus* const log = now.Log(handle.log())) found.newest = log->commit_index();
+    if (const v1::LogStatus* const log = now.Log(handle.log()))
+      found.newest = client::ReadableIndex(*log);
   }
   return found;
 }

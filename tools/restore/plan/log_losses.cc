@@ -467,11 +467,13 @@ class LossFinder {
   Status FindRepairs() {
     if (!request_.seeks_repairs) return {};
     const Result<std::vector<std::string>> lacking = PackagesThatLack();
-    Shortfall searched = lacking.ok() ? FindShortfall(history_,
-                                                      {plan_->index, last(), request_.safe_until_us,
-                                                       *lacking, request_.later_is_suspect},
-                                                      captures_)
-                                      : Shortfall{.unknown = lacking.status().what()};
+    Shortfall searched =
+        lacking.ok()
+            ? FindShortfall(history_,
+                            {plan_->index, last(), request_.safe_until_us, *lacking,
+                             request_.later_is_suspect, /*offers=*/true, found_.contents_to},
+                            captures_)
+            : Shortfall{.unknown = lacking.status().what()};
     CorrectJudgedFiles(found_, &searched);
     Shortfall& own = plan_->shortfall;
     own.spoiled = std::move(searched.spoiled);
@@ -491,7 +493,7 @@ class LossFinder {
 
   void AddFiles() {
     std::map<std::string, NamedFiles> erased;  // by order
-    NamedFiles missing, differing, set_back, trusted, spoiled;
+    NamedFiles missing, differing, set_back, outdated, trusted, spoiled;
     for (const ErasedDocument& one : found_.erased) {
       const std::string path = common::JsonPath(one.placed.document.path);
       plan_->shortfall.erased.push_back({one.placed.package, path, one.order});
@@ -505,6 +507,8 @@ class LossFinder {
       differing.Add(one.package, common::JsonPath(one.path), found_.referenced);
     for (const auto& one : found_.referenced.set_back)
       set_back.Add(one.package, common::JsonPath(one.path), found_.referenced);
+    for (const auto& one : found_.outdated)
+      outdated.Add(one.package, common::JsonPath(one.path), found_.referenced);
     for (const auto& one : found_.trusted)
       trusted.Add(one.package, common::JsonPath(one.path), found_.referenced);
     trusted.cost.files = 0;  // none of them is lost
@@ -540,6 +544,10 @@ class LossFinder {
         Msg("these files come back in an earlier version, because the rows of their last change "
             "have not arrived: {}",
             {AbbreviatedList(set_back.paths)}));
+    add(LossKind::kPassedOver, outdated,
+        Msg("these files come back in an earlier version, because their newest contents never "
+            "arrived: {}",
+            {AbbreviatedList(outdated.paths)}));
     add(LossKind::kSpoiled, spoiled, Msg("only one half of some changes may have arrived"));
   }
 

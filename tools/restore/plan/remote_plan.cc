@@ -57,7 +57,7 @@ Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest r
   ASSIGN_OR_RETURN(const client::NodeView* const site,
                    handle.at().empty() ? handle.BestNode() : handle.Site(handle.at()));
   const v1::LogStatus* const held = site->Log(handle.log());
-  request.last = held == nullptr ? 0 : held->commit_index();
+  request.last = held == nullptr ? 0 : client::ReadableIndex(*held);
   if (request.last == 0 && request.scope.to_run) {
     return Status(Code::kUnavailable, Msg("{} does not hold this log yet", {SiteName(site->name)}),
                   Msg("kembarctl status"));
@@ -122,7 +122,7 @@ Result<DocumentSnapshot> ListFilesOfPlan(const client::LogHandle& handle, const 
   ASSIGN_OR_RETURN(DocumentSnapshot found,
                    ListDocumentSnapshot(&history, packages, as_of, transit));
   if (good_files != 0) RETURN_IF_ERROR(TakeGoodFiles(&history, packages, good_files, &found));
-  RETURN_IF_ERROR(TakeTrustedVersions(&history, packages, &found));
+  RETURN_IF_ERROR(TakeSoundVersions(&history, packages, &found));
   RETURN_IF_ERROR(WarnOfUnassigned(node.get(), handle.log(), as_of, packages, handle.audience()));
   return found;
 }

@@ -113,8 +113,8 @@ Status PlanFiles(history::LogReader* history, const PlanRequest& request,
   if (request.good_files != 0)
     RETURN_IF_ERROR(TakeGoodFiles(history, scope.packages, request.good_files, &found));
   const bool names_version = scope.pick && request.target_us == 0 && !request.is_last_good;
-  RETURN_IF_ERROR(TakeTrustedVersions(history, scope.packages, &found,
-                                      names_version ? request.as_of.index() : 0));
+  RETURN_IF_ERROR(TakeSoundVersions(history, scope.packages, &found,
+                                    names_version ? request.as_of.index() : 0));
   // A reused list may have erased documents. They rejoin it, and all are judged by today's orders.
   for (ErasedDocument& one : std::exchange(found.erased, {}))
     found.documents.push_back(std::move(one.placed));

@@ -21,7 +21,7 @@ class CountBasisTest : public ::testing::Test {
   // Both sites get the record at once.
   void Add(const char* package, const char* item, const std::string& payload = {}) {
     RecordView record;
-    record.index = now_.commit_index = now_.scope.documents.checked_to = ++now_.scope.as_of;
+    record.index = now_.local_index = now_.scope.documents.checked_to = ++now_.scope.as_of;
     record.kind = RecordKind::kPut;
     record.package = package;
     record.item = item;
@@ -64,7 +64,7 @@ TEST_F(CountBasisTest, OnlyTheEndOfACatchUpCannotWait) {
 }
 
 TEST_F(CountBasisTest, ANewMirrorCatchesUpUntilItHasReadAllRecordsAndHasAllFiles) {
-  now_.commit_index = 50'000;
+  now_.local_index = 50'000;
   const CountBasis count = Count();
   EXPECT_TRUE(count.IsOutdated(now_));
   EXPECT_FALSE(count.IsOvertaken(now_));

@@ -90,7 +90,7 @@ class ReplicaTest : public ::testing::Test {
     void OnReply(const std::string& /*log*/, const Reply& reply) override {
       test_->replies_[reply.ticket] = reply;
     }
-    void OnCommit(const std::string& /*log*/, uint64_t /*commit_index*/) override {}
+    void OnCommit(const std::string& /*log*/, uint64_t /*commit*/, uint64_t /*local*/) override {}
 
     ReplicaTest* const test_;
     const std::string name_;

@@ -16,7 +16,8 @@ namespace kembar::agent {
 
 struct IncidentRecords {
   IncidentRecords(const common::AgentConfig& config, const std::string& source)
-      : cluster(config.nodes), writer(config, IncidentsWriter(config, source + "/start")) {}
+      : cluster(config.nodes, Sight::kLocal),
+        writer(config, IncidentsWriter(config, source + "/start")) {}
 
   Status Read(const std::string& log, const std::string& source) {
     cluster.LimitToLog(log);
@@ -24,7 +25,7 @@ struct IncidentRecords {
     const client::NodeView* const primary = cluster.Primary(log);
     if (primary == nullptr) return {Code::kUnavailable, Msg("log {} has no primary", {log})};
     incident_reader = {cluster.Stubs(primary->address), log};
-    newest = primary->Log(log)->commit_index();
+    newest = client::ReadableIndex(*primary->Log(log));
     ASSIGN_OR_RETURN(registry, client::ReadIncidentRegistry(incident_reader.node.get(), log, {}));
     ASSIGN_OR_RETURN(boundary, history::LogReader(incident_reader.node, log)
                                    .Get(kNoPackage, TransactionItem(source, true), {}));

@@ -7,6 +7,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/log/epoch_history.h"
 #include "tools/agent/postgres/rows/log_writer.h"
 
 namespace kembar::agent {
@@ -25,6 +26,7 @@ LogWriter::Progress ProgressJobs::CountAcknowledged() {
 // Measures how far the log is behind the server, and publishes all statistics.
 Status ProgressJobs::PollServer() {
   const int64_t now_us = WallUs();
+  const Lsn acknowledged = stream_.progress().boundary;
   ASSIGN_OR_RETURN(const std::optional<common::SlotState> slot, database_.ReadSlot());
   if (!slot || !slot->lost_by.empty()) {
     const Msg why = slot ? Msg("the server has removed WAL that it needs ({})", {slot->lost_by})
@@ -36,11 +38,18 @@ Status ProgressJobs::PollServer() {
   if (IsCanaryRetryDue()) jobs_.Want(SideJob::kCanary);
   stats_.slot = *slot;
   stats_.server_seen_us = now_us;
+  if (!slot->synchronous) stream_.NoteUnawaited(acknowledged);
+  if (stream_.Confirmable() < acknowledged) {
+    // Nothing tells this session when the mirror has those records. The next one waits for that.
+    return stream_.Fail({Code::kUnavailable, Msg("synchronous commits wait for the mirror")});
+  }
+  RETURN_IF_ERROR(CheckEpoch());
   const LogWriter::Progress log = CountAcknowledged();
 
   // When no batch is in flight, everything before `stream_.covered()` is in the log.
-  const Lsn safe =
-      log.waiting == 0 ? std::max(stream_.covered(), stream_.confirmed()) : stream_.confirmed();
+  const Lsn logged =
+      stream_.complete() ? std::max(acknowledged, stream_.confirmed()) : stream_.confirmed();
+  const Lsn safe = log.waiting == 0 ? std::max(stream_.covered(), logged) : logged;
   const bool in_sync = safe >= slot->written;
   if (in_sync) context_->watch.NoteStreamMoved();
   stats_.lag_bytes = in_sync ? 0 : slot->written - safe;
@@ -62,6 +71,25 @@ Status ProgressJobs::PollServer() {
   return in_sync ? Status::Ok() : stream_.AskServer();
 }
 
+// Each batch continues the one before it, so an acknowledgement proves that the log has them all.
+// An idle session must ask. It begins again if its primary was replaced, which may still take
+// records.
+Status ProgressJobs::CheckEpoch() {
+  const LogWriter::Progress log = stream_.progress();
+  stats_.checked_in = std::max(stats_.checked_in, log.epoch);
+  const uint64_t epoch = context_->epoch;
+  if (epoch <= stats_.checked_in || log.waiting > 0) return {};
+  if (SamePrimary(epoch, stats_.checked_in)) {
+    ASSIGN_OR_RETURN(const SourceCursor cursor, log_.ReadCursor());
+    if (cursor.position == log.position) {
+      stats_.checked_in = epoch;
+      return {};
+    }
+  }
+  return stream_.Fail({Code::kUnavailable, Msg("the log is in epoch {}, not in {}",
+                                               {EpochText(epoch), EpochText(stats_.checked_in)})});
+}
+
 Status ProgressJobs::AdvanceRecoveryPoint(CaptureRecoveryPoint::Sample sample) {
   ASSIGN_OR_RETURN(sample.confirmed_us, schema_.Watch(sample.time_us));
   ASSIGN_OR_RETURN(
@@ -70,6 +98,7 @@ Status ProgressJobs::AdvanceRecoveryPoint(CaptureRecoveryPoint::Sample sample) {
   stats_.has_large_objects = sample.has_large_objects =
       object && postgres_.large_objects_every_s != 0;
   const LogWriter::Progress log = stream_.progress();
+  stats_.position = log.position;
   sample.batches_acknowledged = log.batches;
   sample.batches_sent = log.batches + log.waiting;
   // An earlier process may have copied a table just before it ended. A clock may be set back.

@@ -23,6 +23,7 @@ class ProgressJobs : public SessionPart {
   LogWriter::Progress CountAcknowledged();
 
  private:
+  Status CheckEpoch();
   Status AdvanceRecoveryPoint(CaptureRecoveryPoint::Sample sample);
   bool LogTakesRecords();
   bool IsCanaryRetryDue() const;

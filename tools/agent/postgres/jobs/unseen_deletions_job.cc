@@ -76,7 +76,7 @@ Status UnseenDeletionsJob::Poll() {
   RETURN_IF_ERROR(batches_.Flush());
   const Result<v1::StatusResponse> primary = log_.PrimaryStatus();
   if (!primary.ok()) return {};  // the writer reports that, and the next period asks again
-  log_.ReadAsOf(primary->logs(0).commit_index());
+  log_.ReadAsOf(client::ReadableIndex(primary->logs(0)));
   for (WatchedNote& one : notes_) {
     const Status compared = one.rows ? Status() : Compare(&one);
     if (compared.code() != Code::kCorrupt) RETURN_IF_ERROR(compared);

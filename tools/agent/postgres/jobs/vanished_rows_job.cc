@@ -82,7 +82,7 @@ Status VanishedRowsJob::PollVanished() {
   if (keeping_.empty()) return {};
   const Result<v1::StatusResponse> primary = log_.PrimaryStatus();
   if (!primary.ok()) return {};  // the writer reports that, and the next period asks again
-  log_.ReadAsOf(primary->logs(0).commit_index());
+  log_.ReadAsOf(client::ReadableIndex(primary->logs(0)));
   return ReadVanished();
 }
 

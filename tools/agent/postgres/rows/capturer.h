@@ -35,6 +35,7 @@ struct Batch {
   size_t bytes = 0;  // the size of the drafts' items and payloads
   Marker marker;
   bool canary = false;  // the batch contains the canary row
+  bool synchronous = false;  // commits of the application wait for it
 };
 
 // Does the input and output for a Capturer and a BatchWriter.

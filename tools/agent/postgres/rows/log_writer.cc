@@ -27,7 +27,10 @@ LogWriter::LogWriter(const LogClient& log, const SourceCursor& cursor, Wakeup* w
                  .window_bytes = 8 * kBytesInFlightMax,
                  .timeout = kGiveUpAfter},
                 [this](const v1::AppendResponse& response) { OnAck(response); }),
-      progress_{.boundary = cursor.marker.last ? cursor.marker.lsn : 0} {
+      progress_{.boundary = cursor.marker.last ? cursor.marker.lsn : 0,
+                .position = cursor.position,
+                .epoch = cursor.epoch} {
+  if (cursor.committed) progress_.committed = progress_.boundary;
   thread_ = std::jthread([this, source = log.source_, cursor](const std::stop_token& stop) {
     const Status ended = Write(stop, source, cursor.position);
     const MutexLock lock(&mutex_);
@@ -40,7 +43,8 @@ bool LogWriter::Progress::HasCapacity() const {
   return waiting < kBatchesInFlightMax && waiting_bytes < kBytesInFlightMax;
 }
 
-void LogWriter::Push(Batch batch, bool expedite) {
+void LogWriter::Push(Batch batch) {
+  const bool expedite = batch.synchronous;
   MutexLock lock(&mutex_);
   ++progress_.waiting;
   progress_.waiting_bytes += batch.bytes;
@@ -90,8 +94,8 @@ Status LogWriter::Write(const std::stop_token& stop, const std::string& source, 
     RETURN_IF_ERROR(appender_.WaitUntil(must_expedite, Deadline::After(kGatherFor)));
     for (Batch& batch : TakeCollected()) {
       std::vector<v1::Draft> drafts = std::exchange(batch.drafts, {});
-      sent_.push_back(std::move(batch));
-      RETURN_IF_ERROR(appender_.Append(++position, std::move(drafts)));
+      const bool await_commit = sent_.emplace_back(std::move(batch)).synchronous;
+      RETURN_IF_ERROR(appender_.Append(++position, std::move(drafts), await_commit));
     }
   }
   return {};
@@ -106,6 +110,9 @@ void LogWriter::OnAck(const v1::AppendResponse& response) {
   progress_.waiting_bytes -= done.bytes;
   progress_.index = response.index();
   if (done.marker.last) progress_.boundary = done.marker.lsn;
+  if (!response.uncommitted()) progress_.committed = progress_.boundary;
+  progress_.position = response.position();
+  progress_.epoch = response.epoch();
   if (done.marker.last && done.marker.committed_us != 0) {
     progress_.committed_us = done.marker.committed_us;
   }

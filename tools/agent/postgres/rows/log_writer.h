@@ -52,9 +52,9 @@ class LogWriter {
   // Many batches at once cost little more than one, so they are collected for up to this time.
   static constexpr client::Millis kGatherFor{100};
 
-  // Takes a batch and never waits. The caller must wait for capacity. `expedite`: as if Expedite
-  // followed.
-  void Push(Batch batch, bool expedite);
+  // Takes a batch and never waits. The caller must wait for capacity. A synchronous one leaves at
+  // once, and is acknowledged only when it is committed.
+  void Push(Batch batch);
   // Sends the collected batches at once.
   void Expedite();
 
@@ -64,6 +64,8 @@ class LogWriter {
     size_t waiting_bytes = 0;
     // The following fields describe what was acknowledged; 0: nothing yet.
     Lsn boundary = 0;          // the LSN of the last marker that ends a transaction
+    Lsn committed = 0;         // the last boundary that is known to be at both sites
+    uint64_t position = 0, epoch = 0;
     uint64_t index = 0;        // the index of the last record
     int64_t canary_us = 0;     // when the last canary was acknowledged
     int64_t committed_us = 0;  // the commit time of the last whole transaction

@@ -28,13 +28,13 @@ constexpr seconds kShutdownWait{10};
 void ChangeStream::Continue(const Marker& logged, Lsn slot_confirmed) {
   complete_ = true;
   batches.ended = logged;
-  if (logged.last) confirmed_ = logged.lsn;
   // The stream starts at the slot's position. The server sends again what the log holds beyond it.
   if (slot_confirmed < logged.lsn) capturer.ExpectResent();
 }
 
 Status ChangeStream::Start(const SourceCursor& cursor) {
   writer_.emplace(log, cursor, &context_->wakeup);
+  if (complete_) confirmed_ = Confirmable();
   RETURN_IF_ERROR(NoteStreamFailure(connection->Start(postgres_.slot, postgres_.publication)));
   if (complete_ && cursor.marker.stream == capture::Continuity::kUnbroken) {
     // A copy was interrupted. It ends here, and its tables are still marked in the log.
@@ -73,10 +73,10 @@ Status ChangeStream::CheckMayGoOn() const {
   return progress().status;
 }
 
-// Reports to the server what the log has committed. An acknowledged boundary is reported at once,
+// Reports to the server what the log has. A confirmable boundary is reported at once,
 // because a commit may be waiting for it.
 Status ChangeStream::Feedback(bool now) {
-  const Lsn acknowledged = progress().boundary;
+  const Lsn acknowledged = Confirmable();
   const auto time = Clock::now();
   const bool moved = complete_ && acknowledged > confirmed_;
   const bool due = now || reply_wanted_ || time - feedback_at_ >= kFeedbackEvery ||
@@ -150,7 +150,7 @@ Status ChangeStream::NoteStreamFailure(Status status) {
 }
 
 Result<std::optional<postgres::PgMessage>> ChangeStream::Receive(int timeout_ms) {
-  if (complete_ && progress().boundary > confirmed_) timeout_ms = 1;
+  if (complete_ && Confirmable() > confirmed_) timeout_ms = 1;
   const bool may_rest = MayRest();
   if (may_rest) timeout_ms = 0;
   Result<std::optional<postgres::PgMessage>> event =
@@ -234,7 +234,8 @@ Status ChangeStream::Emit(Batch batch) {
   copy_window_.NoteSent(batch.bytes);
   in_flight_.NoteWaiting(progress().waiting);
   in_flight_.NoteSent(batch.drafts);
-  writer_->Push(std::move(batch), /*expedite=*/stats_.slot.synchronous);
+  batch.synchronous = stats_.slot.synchronous;
+  writer_->Push(std::move(batch));
   return {};
 }
 

@@ -5,6 +5,7 @@
 // Thread-safety: none. While it waits for the log, it answers the server.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -52,6 +53,11 @@ class ChangeStream : private CaptureHost {
   LogWriter::Progress progress() const { return writer_->progress(); }
   Lsn covered() const { return covered_; }
   Lsn confirmed() const { return confirmed_; }
+  // The server hears of an LSN when both sites have it, or when no commit waits for it.
+  Lsn Confirmable() const { return std::max(progress().committed, unawaited_); }
+  // A reading of the server that began after `boundary` was acknowledged has shown asynchronous
+  // commits. Somebody may switch synchronous commit on at any time, so no older reading counts.
+  void NoteUnawaited(Lsn boundary) { unawaited_ = boundary; }
   // False until the log is complete at some LSN. Earlier changes are copied, not streamed.
   bool complete() const { return complete_; }
   void NoteComplete() { complete_ = true; }
@@ -99,6 +105,7 @@ class ChangeStream : private CaptureHost {
   bool complete_ = false;
   Lsn covered_ = 0;               // everything that was committed before this LSN has been handled
   Lsn confirmed_ = 0;             // the LSN that was last reported to the server
+  Lsn unawaited_ = 0;             // see NoteUnawaited
   int64_t unsent_commit_us_ = 0;  // when the last transaction since the last rest was committed
   bool reply_wanted_ = false;
   Clock::time_point feedback_at_, advanced_at_, connect_at_;

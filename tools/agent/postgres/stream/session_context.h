@@ -44,6 +44,7 @@ struct SessionContext {
   std::atomic<bool> audit_wanted = false;
   std::atomic<bool> schema_wanted = false;  // the schema must be checked now
   std::atomic<uint64_t> shutdowns = 0;      // how often the watch has seen the server shut down
+  std::atomic<uint64_t> epoch = 0;          // from ComponentReport::on_epoch
   ServerWatch watch{*config.postgres};
   Mutex mutex;
   SourceStats published GUARDED_BY(mutex);

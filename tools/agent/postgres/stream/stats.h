@@ -50,6 +50,8 @@ struct SourceStats {
   int64_t failing_since_us = 0;  // when it first failed after progress_us
   int64_t caught_up_us = 0;      // the log has all that the server had written at this time
   int64_t captured_us = 0;       // the same, with what is not streamed (recovery_point.h)
+  uint64_t position = 0;  // of the source in the log; captured_us relies on the batches up to here
+  uint64_t checked_in = 0;  // as in ComponentReport
   // When a table was last copied. Until then, a content may have left its rows unrecorded.
   int64_t copied_us = 0;
   uint64_t rows_estimate = 0;
