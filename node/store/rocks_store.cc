@@ -217,8 +217,10 @@ Status RocksStore::SavePeer(const std::string& name, const PeerIdentity& identit
   rocksdb::WriteBatch batch;
   batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerPrefix + name),
             std::to_string(identity.created_us) + " " + identity.uuid + " " + identity.institution);
-  batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerProtocolPrefix + name),
-            std::to_string(identity.protocol));
+  if (identity.protocol != 0) {
+    batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerProtocolPrefix + name),
+              std::to_string(identity.protocol));
+  }
   return db_->Write(&batch).Prepend(Msg("write the identity of peer {}", {name}));
 }
 

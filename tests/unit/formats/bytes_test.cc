@@ -96,6 +96,15 @@ std::vector<Record> FixedRecords() {
           Put("paket/1", "left-behind")};
 }
 
+// It has a key of its own, because 0.9.0 must still read the identity.
+TEST(FrozenBytes, TheProtocolOfAPeer) {
+  const TempDir dir;
+  const RocksOptions options = Options(dir.path());
+  ASSERT_OK(MustOpen(options)->SavePeer("jambi", {"other", 12, "jambi.go.id", 7}));
+  EXPECT_TRUE(AllKeysOf(options.dir)
+                  .contains(ToHex(keys::NodeKey("peer-protocol:jambi")) + " " + ToHex("7") + "\n"));
+}
+
 TEST(FrozenBytes, TheLogAndItsIndex) {
   const TempDir dir;
   RocksOptions options = Options(dir.path());
