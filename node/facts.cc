@@ -6,7 +6,6 @@
 #include "node/config/role.h"
 #include "node/connection/connection.h"
 #include "node/parts.h"
-#include "node/view/never_arrived.h"
 #include "node/watch/hooks.h"
 #include "node/watch/notified.h"
 #include "proto/wire/limits.h"
@@ -104,11 +103,8 @@ void NodeParts::AddProofs(NodeFacts* facts) const {
   for (auto& [log, one] : facts->logs) {
     known.here = ledgers->Documents(log);
     known.holdings = ledgers->HoldingsOfPeers(log);
-    const auto prove = [&]() -> Status {
-      ASSIGN_OR_RETURN(known.never_arrived, NeverArrived(*store, *ledgers, log, one.primary));
-      return recovery_points->Prove(log, known, &one);
-    };
-    const Status proven = one.followed ? prove() : Status::Ok();
+    known.held_nowhere = ledgers->HeldNowhere(log, one.primary);
+    const Status proven = one.followed ? recovery_points->Prove(log, known, &one) : Status::Ok();
     if (!proven.ok() || !one.followed) one.proof = {};
     // kNotFound: the log has just been removed.
     if (!proven.ok() && proven.code() != Code::kNotFound) facts->unreadable = proven.ToString();

@@ -240,7 +240,7 @@ class AdminService final : public v1::Admin::Service {
       if (!reply.fence) return reply.status;
       if (parts_.ledgers != nullptr) {
         const auto absent =
-            NeverArrived(*engine_->store(), *parts_.ledgers, log, state.logs.at(log).primary);
+            NeverArrived(*engine_->store(), *parts_.ledgers, log, state.logs.at(log));
         // After an error, all missing documents stay a doubt.
         if (absent.ok()) response->mutable_documents()->set_never_arrived(absent->size());
       }

@@ -131,7 +131,9 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
                          v1::FirstUsesResponse* response) override {
     return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
-      const uint64_t checked_to = parts.ledgers == nullptr ? 0 : parts.ledgers->Covers(log);
+      const uint64_t checked_to =
+          std::min(parts.ledgers == nullptr ? 0 : parts.ledgers->Covers(log),
+                   parts.engine->ReachOf(log, SightOf(*call)).index);
       response->set_checked_to(checked_to);
       for (const Digest& digest : digests) {
         ASSIGN_OR_RETURN(const std::vector<uint64_t> uses, parts.blobs->DocumentsWith(log, digest));
@@ -150,9 +152,8 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       const ReplicaStatus& status = statuses.at(log);
       // A failover commits the last records of the lost primary, and the ledger follows.
       parts.ledgers->AwaitChecked(log, std::min(status.control_index, status.commit_index));
-      ASSIGN_OR_RETURN(
-          const auto records,
-          kembar::NeverArrived(*parts.engine->store(), *parts.ledgers, log, status.primary));
+      ASSIGN_OR_RETURN(const auto records,
+                       kembar::NeverArrived(*parts.engine->store(), *parts.ledgers, log, status));
       response->mutable_indices()->Assign(records.begin(), records.end());
       return Status();
     });

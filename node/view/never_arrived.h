@@ -17,9 +17,9 @@
 namespace kembar {
 
 // Returns their records, ascending. There are none while contents or records are damaged here, or
-// without a recovery point, as at a site whose first filling is not finished. `primary` is the one
-// that this node follows, or is.
+// without a recovery point. Nor are there any while this node lacks contents from before its time,
+// which an earlier mirror may have promised.
 Result<std::vector<uint64_t>> NeverArrived(const Store& store, const DocumentLedgers& ledgers,
-                                           const std::string& log, const std::string& primary);
+                                           const std::string& log, const ReplicaStatus& status);
 
 }  // namespace kembar

@@ -173,8 +173,16 @@ class OutageFinder {
   }
 
   Result<int64_t> RecoveryPointOf(const Outage& outage) const {
-    if (outage.cause == OutageCause::kIncident ||
-        (outage.cause != OutageCause::kFailover && outage.safe_until_us != 0))
+    if (outage.cause == OutageCause::kIncident) {
+      // The primary may have seen the incident begin while it ran ahead.
+      const bool alone = std::ranges::any_of(outage.parts, [](const Outage& part) {
+        return part.lasts() && (part.cause == OutageCause::kMirrorSilent ||
+                                part.cause == OutageCause::kMirrorBehind);
+      });
+      return std::min(outage.safe_until_us,
+                      alone ? VerdictOf(node_, log_, {}).safe_until_us : INT64_MAX);
+    }
+    if (outage.cause != OutageCause::kFailover && outage.safe_until_us != 0)
       return outage.safe_until_us;
     ASSIGN_OR_RETURN(const int64_t captured_us, CapturedUntil(store_, log_, outage.as_of));
     if (outage.cause != OutageCause::kFailover) {

@@ -199,6 +199,16 @@ Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64
   return IsCaptureSource(last.source) && !sources.contains(last.source) ? 0 : last.time_us;
 }
 
+Result<uint64_t> GivenUpAt(const Store& store, const std::string& log, const EpochHistory& epochs,
+                           uint64_t index, uint64_t as_of) {
+  if (SamePrimary(epochs.EpochOf(index), epochs.LastEpoch()) || as_of <= index) return uint64_t{0};
+  ASSIGN_OR_RETURN(const std::optional<Record> record, ReadIfWhole(store, log, index));
+  if (!record) return uint64_t{0};
+  ASSIGN_OR_RETURN(const uint64_t newest,
+                   store.NewestIndexOf(log, record->package, record->item, as_of));
+  return newest > index ? newest : 0;
+}
+
 // One call of Prove.
 class RecoveryPoints::Prover {
  public:
@@ -218,54 +228,49 @@ class RecoveryPoints::Prover {
       ASSIGN_OR_RETURN(until_us_, UntilAt(needed_));
     }
 
-    RETURN_IF_ERROR(FindGivenUp());
     const DocumentsHere& here = node_.here;
-    Holding own{.known_to = here.checked_to};
-    // WholeUpTo needs only the first awaited document. The true count is set below.
-    if (here.missing != nullptr) own.missing = FirstAwaited(*here.missing);
-    const bool primary = facts_->role == Role::kPrimary;
-    RETURN_IF_ERROR(AddSite(node_.node, facts_->local_index(), own, facts_->in_sync_ms_ago));
-    proof_.sites.back().missing_documents = here.missing == nullptr ? 0 : here.missing->size();
-    if (!primary && !facts_->primary.empty() && facts_->primary != node_.node) {
-      RETURN_IF_ERROR(AddSite(facts_->primary, facts_->commit_index, HoldingOfSite(facts_->primary),
-                              facts_->in_sync_ms_ago));
-    }
+    const PackedIndices none;
+    RETURN_IF_ERROR(AddSite(node_.node, facts_->local_index(), here.checked_to,
+                            here.missing == nullptr ? none : *here.missing,
+                            facts_->in_sync_ms_ago));
+    if (facts_->role != Role::kPrimary && !facts_->primary.empty() && facts_->primary != node_.node)
+      RETURN_IF_ERROR(AddOtherSite(facts_->primary, facts_->commit_index, facts_->in_sync_ms_ago));
     for (const PeerStatus& peer : facts_->peers) {
-      RETURN_IF_ERROR(
-          AddSite(peer.name, peer.durable_index, HoldingOfSite(peer.name), peer.in_sync_ms_ago));
+      RETURN_IF_ERROR(AddOtherSite(peer.name, peer.durable_index, peer.in_sync_ms_ago));
     }
     return {};
   }
 
  private:
-  const Holding& HoldingOfSite(const std::string& site) const {
-    const auto holdings = node_.holdings.find(site);
-    return holdings == node_.holdings.end() ? no_holding_ : *holdings->second;
+  Status AddOtherSite(const std::string& site, uint64_t records, int64_t in_sync_ms_ago) {
+    const auto said = node_.holdings.find(site);
+    const Holding& holding = said == node_.holdings.end() ? no_holding_ : *said->second;
+    return AddSite(site, records, holding.known_to, holding.missing, in_sync_ms_ago);
   }
 
-  // Contents that never arrived from an earlier primary are given up as soon as the captures have a
-  // recovery point after that failover: the agent has then compared the log with its folder.
-  Status FindGivenUp() {
-    if (node_.never_arrived.empty() || proof_.captures.empty()) return {};
-    const auto& epochs = facts_->history.entries();
-    for (const auto& [before, epoch] : epochs | std::views::pairwise | std::views::reverse) {
-      if (SamePrimary(before.epoch, epoch.epoch)) continue;
-      ASSIGN_OR_RETURN(const auto first, ReadIfWhole(store_, log_, epoch.first_index));
-      if (!first || RecordTime(*first) >= until_us_) continue;
-      given_up_before_ = epoch.first_index;
-      break;
+  // See GivenUpAt. 0: the contents of this missing document are still awaited.
+  Result<uint64_t> ReplacementOf(uint64_t index) {
+    if (!std::ranges::binary_search(node_.held_nowhere, index)) return uint64_t{0};
+    uint64_t& at = known_->given_up[index];
+    if (at == 0) {
+      ASSIGN_OR_RETURN(at, GivenUpAt(store_, log_, facts_->history, index, needed_));
     }
-    return {};
+    return at;
   }
 
-  // The first of these missing documents that is not given up, if there is one.
-  template <class Indices>
-  std::vector<uint64_t> FirstAwaited(const Indices& missing) const {
+  // The last index up to `whole` whose state has none of these missing documents.
+  Result<uint64_t> BeforeMissing(const auto& missing, uint64_t whole) {
+    std::vector<std::pair<uint64_t, uint64_t>> given_up;
     for (const uint64_t index : missing) {
-      if (index >= given_up_before_ || !std::ranges::binary_search(node_.never_arrived, index))
-        return {index};
+      if (index > whole) break;
+      ASSIGN_OR_RETURN(const uint64_t replaced_at, ReplacementOf(index));
+      if (replaced_at == 0) whole = index - 1;
+      given_up.emplace_back(index, replaced_at);
     }
-    return {};
+    for (const auto& [index, replaced_at] : given_up | std::views::reverse) {
+      if (index <= whole && replaced_at > whole) whole = index - 1;
+    }
+    return whole;
   }
 
   // By how much the clock of a site differed from this one when the two were last linked.
@@ -345,13 +350,11 @@ class RecoveryPoints::Prover {
     return {};
   }
 
-  // The index up to which a site holds all records and all their documents. It checks its documents
-  // shortly after it has got their records. Other records need no such check.
-  Result<uint64_t> WholeUpTo(uint64_t records, const Holding& documents) const {
+  // The index up to which a site holds all records, and has checked their documents. It does that
+  // shortly after it has got the records. Other records need no such check.
+  Result<uint64_t> CheckedUpTo(uint64_t records, uint64_t known_to) const {
     records = std::min(records, needed_);
-    if (const std::vector<uint64_t> first = FirstAwaited(documents.missing); !first.empty())
-      return std::min(records, first.front() - 1);
-    uint64_t whole = std::min(records, documents.known_to);
+    uint64_t whole = std::min(records, known_to);
     if (records - whole > kUncheckedRecordsMax) return whole;
     for (; whole < records; ++whole) {
       ASSIGN_OR_RETURN(const std::optional<Record> record, ReadIfWhole(store_, log_, whole + 1));
@@ -377,13 +380,12 @@ class RecoveryPoints::Prover {
     return std::min(until_us_, until_us);
   }
 
-  Status AddSite(const std::string& name, uint64_t records, const Holding& documents,
+  Status AddSite(const std::string& name, uint64_t records, uint64_t known_to, const auto& missing,
                  int64_t in_sync_ms_ago) {
-    SiteProof site{.name = name,
-                   .until_us = until_us_,
-                   .missing_documents = documents.missing.size(),
-                   .fresh = true};
-    ASSIGN_OR_RETURN(const uint64_t whole, WholeUpTo(records, documents));
+    SiteProof site{
+        .name = name, .until_us = until_us_, .missing_documents = missing.size(), .fresh = true};
+    ASSIGN_OR_RETURN(const uint64_t checked_to, CheckedUpTo(records, known_to));
+    ASSIGN_OR_RETURN(const uint64_t whole, BeforeMissing(missing, checked_to));
     if (whole < needed_) {
       ASSIGN_OR_RETURN(site.until_us, UntilAt(whole));
       ASSIGN_OR_RETURN(const std::optional<Record> lacked, ReadIfWhole(store_, log_, whole + 1));
@@ -410,7 +412,6 @@ class RecoveryPoints::Prover {
   int64_t until_us_ = INT64_MAX;  // the recovery point of a site with the records up to needed_
   // The newest report of any capture, or without captures the last record with data.
   uint64_t needed_ = 0;
-  uint64_t given_up_before_ = 0;  // see FindGivenUp
   int64_t departed_us_ = 0;   // the latest of all captures
   bool clock_ahead_ = false;  // a report had a time that had not come yet
 };

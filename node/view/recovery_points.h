@@ -26,6 +26,12 @@ namespace kembar {
 // For a log without captures it is the time of the last record with data. 0: there is no such time.
 Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64_t as_of);
 
+// The contents of the document at `index` are at no site that answers. They are given up if they
+// were an earlier primary's, and the file has been replaced or deleted. Returns a record up to
+// `as_of` that does so, from which on no state needs them. 0: they are still awaited.
+Result<uint64_t> GivenUpAt(const Store& store, const std::string& log, const EpochHistory& epochs,
+                           uint64_t index, uint64_t as_of);
+
 // How long a report of a capture stays fresh.
 int64_t ReportStaleMs(int64_t source_silence_ms);
 
@@ -38,7 +44,7 @@ struct RecoveryPointFacts {
   PeerHoldings holdings = {};
   std::map<std::string, int64_t> clocks_apart_ms = {};
   int64_t uptime_ms = INT64_MAX;
-  std::vector<uint64_t> never_arrived = {};  // see never_arrived.h
+  std::vector<uint64_t> held_nowhere = {};  // see DocumentLedgers::HeldNowhere
 };
 
 // Remembers what it has read, so that the status of a log at rest needs no read from the store.
@@ -64,6 +70,7 @@ class RecoveryPoints {
     uint64_t searched_to = 0;  // `last_data` is the newest up to this index
     DataRecord last_data;
     std::map<std::string, int64_t> clocks_apart_ms;
+    std::map<uint64_t, uint64_t> given_up;  // the answers of GivenUpAt
   };
   class Prover;
 

@@ -239,6 +239,7 @@ bool ChunkUploads::TakeCarried() { return std::exchange(has_carried_, false); }
 
 // ---- Deleting ----------------------------------------------------------------------------------
 
+// While the primary runs ahead, its ledger is further, and deletions wait.
 bool RecordsHere::KnowsCommitted() const { return !in_doubt && ledger_to == commit_index; }
 
 // A log is protected only while the roots of two sites agree at its end, and a restart forgets

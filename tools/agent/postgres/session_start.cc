@@ -183,9 +183,11 @@ Status Session::Run() {
   RETURN_IF_ERROR(office_.AddOffice(&drafts));
   ASSIGN_OR_RETURN(stats_.history_gap, ReadHistoryGap(&log_, source_));
   if (plan.discontinues) RETURN_IF_ERROR(NoteGap(plan));
+  // An operator may have switched synchronous commit off because the last session had to wait.
+  ASSIGN_OR_RETURN(const std::optional<common::SlotState> slot, database_.ReadSlot());
   ASSIGN_OR_RETURN(const SourceCursor cursor,
                    log_.Fence(drafts, plan.discontinues ? std::optional(plan.stream) : std::nullopt,
-                              before.position, stats_.slot.synchronous));
+                              before.position, slot && slot->synchronous));
   stats_.checked_in = cursor.epoch;
   context_->writer->Claimed();
   context_->diverged = false;

@@ -274,14 +274,27 @@ void AddItems(const v1::ShowPackageResponse& answer, bool with_payload, ShownPac
   }
 }
 
+// A site that lacks records does not know of that, and judges the package as it was before them.
+void AddUnknownToSite(const ShownPackage& shown, PackageAtSite* site) {
+  v1::Package& there = site->package;
+  for (const PackageItem& one : shown.items) {
+    if ((!one.file && !one.needed_by) || site->versions[one.item] >= one.index ||
+        std::ranges::contains(site->missing, one.item))
+      continue;
+    site->missing.push_back(one.item);
+    there.set_missing_documents(there.missing_documents() + 1);
+    there.set_state(v1::PACKAGE_STATE_INCOMPLETE);
+  }
+  if (there.last_index() < shown.package.last_index())
+    there.set_state(v1::PACKAGE_STATE_INCOMPLETE);
+}
+
 std::vector<std::string> StoredIn(const std::vector<PackageAtSite>& sites,
-                                  const PackageItem& document) {
+                                  const std::string& item) {
   std::vector<std::string> names;
   for (const PackageAtSite& site : sites) {
-    // A site that lacks the record does not know that it lacks the content.
-    const auto known = site.versions.find(document.item);
-    if (known == site.versions.end() || known->second < document.index) continue;
-    if (!std::ranges::contains(site.missing, document.item)) names.push_back(site.name);
+    if (site.error.empty() && std::ranges::count(site.missing, item) == 0)
+      names.push_back(site.name);
   }
   return names;
 }
@@ -299,13 +312,17 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, ShownPa
     files[DocumentItem(EncodePath(file.path))] = {file.ReceivedUs(one.time_us), file.size,
                                                   ToHex(file.sha256)};
   }
-  std::set<std::string> absent;
-  for (const PackageAtSite& site : shown->sites)
-    absent.insert(site.missing.begin(), site.missing.end());
   for (PackageItem& one : shown->items) {
     if (files.contains(one.item)) one.file = files[one.item];
+  }
+  std::set<std::string> absent;
+  for (PackageAtSite& site : shown->sites) {
+    if (site.error.empty()) AddUnknownToSite(*shown, &site);
+    absent.insert(site.missing.begin(), site.missing.end());
+  }
+  for (PackageItem& one : shown->items) {
     if (!one.file && !one.needed_by) continue;
-    one.stored_in = StoredIn(shown->sites, one);
+    one.stored_in = StoredIn(shown->sites, one.item);
     absent.erase(one.item);
   }
   // Documents that a row refers to and that never arrived become items of their own.

@@ -204,6 +204,12 @@ Result<restore::DocumentSnapshot> DocumentsToCompare(Context* context, const std
             "its row|differ from their rows}.",
             {CountMsg(in_vain)}));
   }
+  if (!found.outdated.empty()) {
+    Note(
+        Msg("Warning: the newest contents of {} {file|files} never arrived, so an earlier version "
+            "is compared.",
+            {CountMsg(found.outdated.size())}));
+  }
   RETURN_IF_ERROR(restore::ChooseVersionsOfFolder(dir, &found));
   return found;
 }

@@ -115,7 +115,7 @@ class DrillRun {
     const Status unused = common::CheckFolderIsUnused(log_.get(), options_.directory);
     wrong_folder_ = unused.code() == Code::kPrecondition;
     RETURN_IF_ERROR(unused);
-    RETURN_IF_ERROR(Plan());
+    RETURN_IF_ERROR(Plan(*status, view.verdict.safe_until_us));
     drill_.as_of = plan_.index;
     drill_.age_seconds = AgeOfPlan(plan_, status->begun_us(), drill_.time_us);
     RETURN_IF_ERROR(TakeSample());
@@ -179,8 +179,12 @@ class DrillRun {
   // read it again. `half` is that loss, and `instead` an earlier recovery point without it. Unknown
   // values older than kRereadingMaxUs are a fault and no migration, so the drill does not step back
   // for them. Nor does it if there is a gap.
-  Status Plan() {
+  Status Plan(const v1::LogStatus& here, int64_t mirrored_until_us) {
     ASSIGN_OR_RETURN(restore::PlanRequest request, restore::RequestAtSite(handle_, {}));
+    // The own recovery point of a primary that runs ahead rests on records that no drill reads.
+    const auto is_unread = [&request](const auto& one) { return one.last_index() > request.last; };
+    if (here.role() == v1::ROLE_PRIMARY && std::ranges::any_of(here.sources(), is_unread))
+      request.safe_until_us = std::min(request.safe_until_us, mirrored_until_us);
     ASSIGN_OR_RETURN(plan_, restore::MakePlan(handle_, request));
     const restore::Loss* half = restore::FindLoss(plan_.losses, restore::LossKind::kAwaitsCopy);
     if (half == nullptr) half = restore::FindLoss(plan_.losses, restore::LossKind::kUnknownValues);

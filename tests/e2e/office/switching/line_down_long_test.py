@@ -4,6 +4,7 @@
 # Subjects: agent replicator/core
 """An outage of the link, and a second fault during it or just after it."""
 import json
+import os
 import threading
 import time
 
@@ -11,7 +12,7 @@ from cluster import main, wait_for
 from documents_case import read
 from outage_case import OutageCase
 from pg_case import DATABASE
-from waits import seconds_of, wait_mirrored, wait_recovery_point
+from waits import seconds_of, wait_metric, wait_mirrored, wait_recovery_point
 
 
 class CatchUp(OutageCase):
@@ -61,6 +62,32 @@ class CatchUp(OutageCase):
         wait_for("a new recovery point", lambda: seconds_of(
             self.cluster.node_status("jambi")["data_until"]) > now, 120, poll_s=0.5)
         self.assertEqual(self.restored("7.doc"), read(f"{self.tebo.dir}/7.doc"))
+
+    def test_a_new_mirror_does_not_pass_over_old_contents(self):
+        link = (self.proxy.forward, self.proxy.backward)
+        began_at = time.time()
+        for way in link:
+            way.bytes_per_s = 0
+        for number in range(3):
+            self.tebo.upload(f"paket/6/{number}.doc", self.office.random.randbytes(4_000_000))
+        wait_mirrored(self.cluster)
+        self.cluster["jambi"].kill9()
+        self.cluster["jambi"].wipe()
+        self.cluster.failover("tebo", "jambi")
+        now = time.time()
+        wait_for("Tebo's own recovery point", lambda: seconds_of(
+            self.cluster.node_status("tebo")["data_until"]) > now, poll_s=0.5)
+        for way in link:
+            way.bytes_per_s = self.BYTES_PER_S
+        last = self.cluster.node_status("tebo")["commit_index"]
+        self.cluster["jambi"].start()
+        wait_for("Jambi to count", lambda: self.cluster.status()["state"] == "protected"
+                 and self.cluster.node_status("jambi")["commit_index"] > last, poll_s=0.5)
+        self.cluster["tebo"].kill9()
+        time.sleep(5)  # Jambi notices that, and makes a new status
+        self.assertLess(seconds_of(self.cluster.node_status("jambi")["data_until"]), began_at + 1)
+        refused = self.cluster.try_ctl("--yes", "failover", "--to", "jambi", "--without", "tebo")
+        self.assertRegex(refused.out + refused.err, "(?s)documents are missing at jambi.*--accept-loss")
 
 
 class SecondFault(OutageCase):
@@ -124,6 +151,41 @@ class SecondFault(OutageCase):
         wait_for("the commits to return", lambda: len(returned) == len(clients), 120)
         self.assertEqual([code for _, code in returned], [0] * len(clients))
         self.assertNotIn("history-gap", [one["id"] for one in self.cluster.status()["alarms"]])
+
+    def test_synchronous_commit_is_switched_off(self):
+        self.make_synchronous()
+        wait_metric(self.agent, "kembar_agent_synchronous", lambda value: value == 1)
+        self.proxy.cut()
+        client = threading.Thread(target=self.bids.bid, args=(self.tebo, 1, 100), daemon=True)
+        client.start()
+        self.wait_waiting_commit()
+        time.sleep(30)  # the agent gives its session up meanwhile
+        self.tebo.server.set(synchronous_standby_names="")
+        self.tebo.server.reload()
+        client.join()
+        self.bids.bid(self.tebo, 2, 101)
+        self.wait_recorded_in_tebo()
+
+    def test_a_drill_and_the_report_claim_only_what_is_committed(self):
+        paths = [f"paket/{number % 3 + 1}/lampiran{number}.doc" for number in range(300)]
+        for path in paths:
+            self.tebo.upload(path, path.encode())
+        wait_mirrored(self.cluster)
+        self.proxy.cut()
+        cut_at = time.time()
+        wait_for("Tebo's own recovery point", lambda: seconds_of(
+            self.cluster.node_status("tebo")["data_until"]) > cut_at + 65, 150, poll_s=1)
+        drilled_at = time.time()
+        self.at_tebo("--timeout", 3, "drill", "run", "--at", "tebo", "--dir", self.folder, seconds=120)
+        for path in paths:
+            os.remove(f"{self.tebo.dir}/{path}")
+        wait_for("an incident", lambda: self.cluster.ctl_json("report", node="tebo")["statement"]["cause"] ==
+                 "incident", 120, poll_s=1)
+        self.assertLess(seconds_of(self.cluster.ctl_json("report", node="tebo")["statement"]["safe_until"]), cut_at)
+        self.proxy.heal()
+        self.cluster.wait_level()
+        (drill,) = self.cluster.ctl_json("drill", "list")
+        self.assertGreaterEqual(drill["age_seconds"], int(drilled_at - cut_at))
 
     def test_an_interrupted_import_is_never_acknowledged(self):
         plans = self.path("rup.json", json.dumps([{"kode_rup": n, "nama_paket": f"Jalan {n}", "pagu": 1000}

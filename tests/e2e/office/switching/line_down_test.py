@@ -54,6 +54,9 @@ class Outage(OutageCase):
         ] == [("at-risk", 1), ("complete", 1)])
         self.assertRegex(self.cluster.ctl("package", "show", "paket/1").out,
                          r"(?s)one site only: 0 of 1 documents.*\n100.doc .*  Tebo\n")
+        sites = self.cluster.ctl_json("package", "show", "paket/1")["sites"]
+        self.assertEqual({one["name"]: (one["state"], one["missing_documents"]) for one in sites},
+                         {"tebo": ("at-risk", 0), "jambi": ("incomplete", 1)})
 
     def check_other_callers(self):
         status = self.cluster.status()
