@@ -34,9 +34,15 @@ class NewServerCase(InitCase):
                       f'authorities = "{self.old.folder}/authorities.pem"\n')
         self.agent.start()
         wait_for("the first copy", self.moment_at_hub, 60, poll_s=0.3)
+        # That is Tebo's word. The hub shows a record only when it has heard that it is committed.
+        held = self.row_of_hub()["durable_index"]
+        wait_for("the hub to show it", lambda: self.row_of_hub()["commit_index"] >= held, poll_s=0.3)
+
+    def row_of_hub(self):
+        return next(node for node in self.hub.status("tebo")["nodes"] if node["name"] == self.hub.name)
 
     def moment_at_hub(self):
-        return next(node["data_until"] for node in self.hub.status("tebo")["nodes"] if node["name"] == self.hub.name)
+        return self.row_of_hub()["data_until"]
 
     def lose_node(self):
         self.old.kill9()

@@ -86,7 +86,7 @@ class Chaos {
   void ChangeSomething(const std::string& log);
   void WeakenWhileAway(const std::string& log, const std::string& away);
   std::string AlarmedNode(const std::string& log);
-  void EndAlarm(const std::string& log, const std::string& alarmed);
+  void EndAlarm(const std::string& log, const std::string& alarmed, bool may_insist = true);
 
   // chaos_rest.cc: peace, and sites that stay dead
   void Heal();

@@ -244,13 +244,13 @@ std::string Chaos::AlarmedNode(const std::string& log) {
 }
 
 // Which of the two logs is the truth? The operator says: the primary's, or the stopped node's.
-void Chaos::EndAlarm(const std::string& log, const std::string& alarmed) {
+void Chaos::EndAlarm(const std::string& log, const std::string& alarmed, bool may_insist) {
   OperatorOrder order;
   order.log = log;
   order.name = "op" + std::to_string(++orders_);
   order.to = alarmed;
   order.kind = OperatorOrder::Kind::kRepair;
-  if (!options_.honest && random_.Percent(30)) {
+  if (may_insist && !options_.honest && random_.Percent(30)) {
     order.kind = OperatorOrder::Kind::kFailover;
     order.accept_loss = order.insist = true;
   }

@@ -102,7 +102,8 @@ void Chaos::ComeToRest() {
       if (need_us < 3 * kSecond || IsBusy()) continue;
       const std::string alarmed = AlarmedNode(log);
       if (!alarmed.empty() && !world_.ReigningNode(log).empty()) {
-        EndAlarm(log, alarmed);
+        // To insist on another log is a new fault, and at some time the faults must end.
+        EndAlarm(log, alarmed, /*may_insist=*/waited_us < 45 * kSecond);
         continue;
       }
       OperatorOrder order;

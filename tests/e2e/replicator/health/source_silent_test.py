@@ -4,8 +4,6 @@
 """A capture that stops must raise an alarm at both sites, although the nodes are in sync. (Tebo's backup had
 recorded nothing for eleven days, and nobody knew.) A retired capture becomes active again when it sends data.
 """
-import pathlib
-
 from cluster import main, say, wait_for
 from documents_case import DocumentsCase
 
@@ -59,21 +57,18 @@ class SourceSilentTest(DocumentsCase):
     def test_an_alarm_that_is_committed_late_does_not_stay(self):
         cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster)  # without a canary, it gets no alarm of its own
-        config = pathlib.Path(agent.config_path)
-        config.write_text(config.read_text().replace("[agent]", '[agent]\nlog_level = "debug"'))
-        agent.reload()
         cluster.accept_lack()
         wait_for("a moment", lambda: cluster.status()["safe_until"])
-        self.write("paket/1/a.pdf", self.content(100))  # so the next report is due soon
-        self.identical(cluster)
+        agent.kill9()
         cluster["jambi"].kill9()
-        # This stands for a report of the agent whose append has timed out.
+        # This stands for the last report of that process.
         alarm = self.path("alarm", '[{"id":"capture-fails","values":["long ago"],"since":"2026-11-24T03:00:00Z"}]')
         late = cluster.try_ctl("--timeout", 1, "append", "--source", "agent/earlier", "--position", 1, "--package", "-",
                                "--item", f"trouble/{SOURCE}", "--file", alarm, node="tebo")
         self.assertEqual(late.code, 1, str(late))
-        wait_for("the agent to read the log without that record, and to write again",
-                 lambda: agent.log_tail(1000).count("cannot write reports") >= 2)
+        agent.start(wait=False)  # it reads the log without that record, until the primary runs ahead
+        self.write("paket/1/a.pdf", self.content(100))
+        self.identical(cluster)
         cluster["jambi"].start()
         wait_for("the alarm to come and to end", lambda: [
             one["kind"] for one in cluster.records() if one["item"] == f"trouble/{SOURCE}"] == ["put", "delete"])

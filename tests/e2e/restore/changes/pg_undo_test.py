@@ -10,6 +10,7 @@ from interfaces import assert_keys_kept
 from old_rows_case import MAPPING
 from pg_session import ask, open_session
 from undo_case import TWIN, UndoCase
+from waits import wait_no_difference
 
 NO_RAISE = """CREATE FUNCTION tolak() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'a trigger has fired'; END $$;
 CREATE TRIGGER tolak BEFORE UPDATE ON tawar FOR EACH ROW WHEN (NEW.harga > 99 AND OLD.harga = 0)
@@ -137,7 +138,7 @@ class Undo(UndoCase):
             said = command.communicate()[0]
             self.assertEqual(command.returncode, 0, said)
             self.assert_as_twin()
-            self.wait_captured(self.agent)
+            wait_no_difference(self.cluster.try_ctl, "postgres", "--dsn", self.dsn, "--as-of", "newest")
 
     def check_list(self, update, delete):
         answer = self.cluster.ctl_json("change", "list")
