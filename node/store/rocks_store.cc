@@ -18,7 +18,7 @@ namespace {
 namespace fs = std::filesystem;
 
 const std::string kPeerPrefix = "peer:";
-const std::string kPeerProtocolPrefix = "peer-protocol:";
+constexpr char kPeerProtocolPrefix[] = "peer-protocol:";
 
 // The families of the log's database in which a log takes up space.
 const Families kRecordFamilies = {Family::kLog, Family::kQuarantine};

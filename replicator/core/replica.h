@@ -62,15 +62,15 @@ struct PeerStatus {
 struct ReplicaStatus {
   Role role = Role::kMirror;
   LogState state = LogState::kNoPrimary;
-  uint64_t directory = 0;  // identity of this node's data directory
+  bool runs_ahead = false;  // see sight.h
+  uint64_t directory = 0;   // identity of this node's data directory
   uint64_t epoch = 0;
   std::string primary;  // empty: none known
   std::string primary_address;
   uint64_t last_index = 0;
   uint64_t durable_index = 0;
   uint64_t commit_index = 0;
-  bool runs_ahead = false;  // see sight.h
-  uint64_t ahead_to = 0;    // how far it has run ahead; it counts if it is above the commit index
+  uint64_t ahead_to = 0;  // how far it has run ahead; it counts if it is above the commit index
   Digest durable_root{};
   uint64_t primary_last_index = 0;  // at a mirror: the last index that the primary stated
   int64_t primary_contact_ms_ago = -1;
