@@ -64,8 +64,9 @@ void Replica::OnPromise(const std::string& from, const Position& position) {
   if (!config.HasMember(from) || position.epoch != asking_->order.epoch || position.busy) return;
   const Member* const member = config.Find(from);
   // A new disk does not know what the old one promised. But if the log has only two nodes, a new
-  // disk proves that no other disk is left that could have continued alone.
-  const bool gone = !is_primary() && config.members.size() == 2;
+  // disk proves that no other disk is left that could have continued alone. A node that was left
+  // out may have become a member meanwhile.
+  const bool gone = !is_primary() && config.Nodes().size() == 2;
   if (member->directory != 0 && member->directory != position.directory && !gone) return;
   if (!is_primary() && position.durable_index > last_index_) {
     if (position.probe_index != last_index_) return;  // the answer to an older question

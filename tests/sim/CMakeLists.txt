@@ -58,7 +58,7 @@ foreach(seed 31 4139347911000130)
   set_tests_properties(sim_release_seed_${seed} PROPERTIES LABELS sim)
 endforeach()
 foreach(seed 260051205 260062640 260065833 260074315 260078414 2414596112 2467375779000679 4206544494002785
-             3788996822002242 576336841 191722559)
+             3788996822002242 576336841 191722559 191724007)
   kembar_test(sim_seed_${seed} kembar-sim --seed ${seed})
   set_tests_properties(sim_seed_${seed} PROPERTIES LABELS sim)
 endforeach()
