@@ -229,6 +229,19 @@ class StatementWriter : PageWording {
     return std::optional(std::move(outage));
   }
 
+  void AddTimesOfData(const Outage& outage, bool taken_over, StatementPart* part) const {
+    part->facts.emplace_back(Say(MsgPattern("Data safe until")),
+                             outage.safe_until_us == 0 ? Say(MsgPattern("not known"))
+                                                       : DatedTimestamp(outage.safe_until_us));
+    const std::optional<FileFill>& fill = log_.fill;
+    if (!taken_over || !fill || fill->begun_us < outage.start_us) return;
+    part->facts.emplace_back(Say(MsgPattern("Open tenders restored")),
+                             DatedTimestamp(fill->begun_us));
+    part->facts.emplace_back(
+        Say(MsgPattern("End of the fill with old files")),
+        fill->ended ? DatedTimestamp(fill->time_us) : Say(MsgPattern("not yet")));
+  }
+
   Status OfOutage() {
     out_.title = Say(MsgPattern("Outage report"));
     ASSIGN_OR_RETURN(const OutageAccount recorded,
@@ -257,9 +270,7 @@ class StatementWriter : PageWording {
                            (taken_over || outage.cause == OutageCause::kFailover);
     facts_["end_left_to_person"] = by_person;
     if (found) what.facts = OutageFacts(outage, by_person);
-    what.facts.emplace_back(Say(MsgPattern("Data safe until")),
-                            outage.safe_until_us == 0 ? Say(MsgPattern("not known"))
-                                                      : DatedTimestamp(outage.safe_until_us));
+    AddTimesOfData(outage, taken_over, &what);
     std::optional<RecoveryAccount> account;
     std::string later;  // an account may prove more than the recovery point does
     if (taken_over) {   // the part about that takeover has the list

@@ -52,11 +52,11 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
     out->add_unassigned_documents(ReadableText(item));
 }
 
-void AddTenderCodes(const TenderInfo& in, v1::Package* out) {
+void AddTenderCodes(const TenderInfo& in, int64_t since_us, v1::Package* out) {
   out->set_with_codes(true);
   for (const std::string& code : in.codes) out->add_codes(ReadableText(code));
   for (const std::string& code : in.former_codes) out->add_former_codes(ReadableText(code));
-  out->set_deadline_us(in.Label(WallUs()).deadline_us);
+  out->set_deadline_us(in.Label(since_us == 0 ? WallUs() : since_us).deadline_us);
 }
 
 void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
@@ -172,7 +172,7 @@ class TenderService final : public v1::Tender::Service {
         v1::Package* const out = answers.current()->add_packages();
         ToProto(package, out);
         out->set_found(request->find());
-        if (request->with_codes()) AddTenderCodes(*tender, out);
+        if (request->with_codes()) AddTenderCodes(*tender, request->deadlines_since_us(), out);
         return answers.Added(package.package.size() + package.title.size() + package.value.size() +
                              package.unit.size());
       };
@@ -449,10 +449,12 @@ class TenderService final : public v1::Tender::Service {
   // Restores do not ask for this, and at a named time nothing is on its way.
   template <class Request>
   Status AddArrivals(const Request& request, InventoryScope* scope) const {
+    scope->counts_on_others = request.count_on_others();
     if (!request.with_arriving() || request.as_of().at_case() != v1::AsOf::AT_NOT_SET) return {};
     ASSIGN_OR_RETURN(const auto statuses, parts_.engine->ReadStatus(scope->log));
     scope->waiting =
         WaitingPackages(store_, scope->log, statuses.at(scope->log), WallUs(), scope->as_of);
+    ASSIGN_OR_RETURN(scope->filled_to, FilledTo(store_, *scope));
     ASSIGN_OR_RETURN(scope->without_rows, PackagesWithoutRows(store_, scope->log, scope->as_of));
     ASSIGN_OR_RETURN(scope->arriving_after, ArrivingAfter(store_, scope->log, scope->as_of,
                                                           statuses.at(scope->log), WallUs()));

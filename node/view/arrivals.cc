@@ -15,6 +15,7 @@
 #include "replicator/log/record_time.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar {
 namespace {
@@ -82,6 +83,21 @@ Result<uint64_t> BeforeRowsOfAwaited(const Store& store, const std::string& log,
 }
 
 }  // namespace
+
+Result<uint64_t> FilledTo(const Store& store, const InventoryScope& scope) {
+  if (scope.documents.missing == nullptr || scope.documents.missing->empty()) return uint64_t{0};
+  WriterItems items;
+  const ItemQuery query{.package = kNoPackage,
+                        .item_prefix = kWriterPrefix + std::string(kDocumentsSources),
+                        .as_of = scope.as_of};
+  const Status read = ForEachRecord(store, scope.log, query, [&items](const Record& record) {
+    if (record.kind == RecordKind::kPut)
+      items.Add(record.item, record.payload, record.index, RecordTime(record));
+    return true;
+  });
+  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);  // that is an alarm of its own
+  return items.OpenFill() == nullptr ? 0 : items.fill->restored;
+}
 
 Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint64_t as_of,
                                const ReplicaStatus& status, int64_t now_us) {

@@ -20,6 +20,9 @@ namespace kembar {
 Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint64_t as_of,
                                const ReplicaStatus& status, int64_t now_us);
 
+// Returns the value of InventoryScope::filled_to. It reads nothing if `scope` lacks no contents.
+Result<uint64_t> FilledTo(const Store& store, const InventoryScope& scope);
+
 // Returns the value of InventoryScope::without_rows.
 Result<PackageNames> PackagesWithoutRows(const Store& store, const std::string& log,
                                          uint64_t as_of);

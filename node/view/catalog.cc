@@ -53,6 +53,11 @@ LogReadContext PackageCatalog::ReadContext(const std::string& log,
   } else {
     LogWarning("arrivals_unknown log={} error=\"{}\"", log, after.status().ToString());
   }
+  if (const Result<uint64_t> filled_to = FilledTo(*context.store, context.scope); filled_to.ok()) {
+    context.scope.filled_to = *filled_to;
+  } else {
+    LogWarning("arrivals_unknown log={} error=\"{}\"", log, filled_to.status().ToString());
+  }
   Result<PackageNames> doubted = PackagesWithoutRows(*context.store, log, status.local_index());
   if (doubted.ok()) {
     context.scope.without_rows = *std::move(doubted);

@@ -105,6 +105,7 @@ Result<std::optional<LogCount>> LogCounter::Count(const ReplicaStatus& status, C
   InventoryScope& scope = inputs.scope;
   scope.waiting = WaitingPackages(store_, scope.log, status, WallUs(), status.local_index());
   scope.without_rows = judged_.without_rows;
+  ASSIGN_OR_RETURN(scope.filled_to, FilledTo(store_, scope));
   const PackageRules rules_before = rules_;
   if (reloads || scope.as_of != judged_.as_of) {
     ASSIGN_OR_RETURN(scope.without_rows, PackagesWithoutRows(store_, scope.log, scope.as_of));
@@ -118,7 +119,7 @@ Result<std::optional<LogCount>> LogCounter::Count(const ReplicaStatus& status, C
   if (reloads) lacks_.clear();
   ASSIGN_OR_RETURN(const bool changed, updater_.Update(changes, scope, rules_));
   if (reloads || changed || flawed_ || rules_ != rules_before || scope.waiting != judged_.waiting ||
-      scope.without_rows != judged_.without_rows ||
+      scope.without_rows != judged_.without_rows || scope.filled_to != judged_.filled_to ||
       !JudgesAlike(judged_, scope, updater_.needs_to())) {
     RETURN_IF_ERROR(JudgePackages(status, scope));
   }

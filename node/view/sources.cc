@@ -209,6 +209,20 @@ void SourceTracker::TakeCarried(const Record& record, Log* state) {
   }
 }
 
+void SourceTracker::TakeFill(const Record& record, Log* state) {
+  if (record.kind != RecordKind::kPut || record.payload.size() > kTroubleBytesMax) return;
+  const auto is = [&record](WriterItem what) {
+    return SourceOfWriterItem(record.item, what).starts_with(kDocumentsSources);
+  };
+  if (is(WriterItem::kFill)) state->fill_left.reset();
+  if (is(WriterItem::kFill) || is(WriterItem::kMove)) {
+    state->of_folder.Add(record.item, record.payload, record.index, RecordTime(record));
+  } else if (state->of_folder.OpenFill() != nullptr && record.item.starts_with(kProgressPrefix)) {
+    const std::optional<CaptureReport> report = DecodeCaptureReport(record.payload);
+    if (report && report->fill) state->fill_left = report->fill;
+  }
+}
+
 void SourceTracker::TakeStandby(const Record& record, Log* state) {
   if (record.item.starts_with(kRetiredPrefix)) {
     state->standbys.erase(record.item.substr(sizeof kRetiredPrefix - 1));
@@ -293,6 +307,7 @@ void SourceTracker::Take(const Record& record, Log* state) const {
       record.item.starts_with(std::string(kRetiredPrefix) + kStandbyPrefix)) {
     return TakeStandby(record, state);
   }
+  TakeFill(record, state);
   ItemName name = ParseItem(record.item);
   if (name.kind == ItemKind::kDocument) {
     if (record.item != kCanaryItem || !record.source.starts_with(kDocumentsSources)) return;
@@ -390,6 +405,9 @@ Status SourceTracker::Describe(const std::string& log, LogFacts* facts, StatusTi
   ASSIGN_OR_RETURN(facts->drills.last, CountingDrillAt(*store_, log, state->drill_history,
                                                        state->applied.index, facts->local_index()));
   facts->proof.standbys = StandbysOf(*state);
+  facts->fill = state->of_folder.fill;
+  if (state->of_folder.OpenFill() != nullptr)
+    facts->fill_left = state->fill_left.value_or(FillProgress{.files = facts->fill->files});
   facts->archives.assign_range(std::views::values(state->archives));
   return AddAcknowledged(log, *state, facts);
 }

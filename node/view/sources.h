@@ -97,6 +97,8 @@ class SourceTracker final : public Fold {
       bool of_clone = false;
     };
     std::map<std::string, LateData> late;  // by item
+    WriterItems of_folder;                 // only the move and the fill
+    std::optional<FillProgress> fill_left;  // as the agent has reported it since the fill began
     std::string original_site;
     TakeoverRecord last_takeover;  // only its site and its records
     DrillsSeen drills;
@@ -116,6 +118,7 @@ class SourceTracker final : public Fold {
   Result<Log> Read(const std::string& log, uint64_t as_of) const;
   void Take(const Record& record, Log* state) const;
   static void TakeTakeover(const Record& record, Log* state);
+  static void TakeFill(const Record& record, Log* state);
   static void TakeCarried(const Record& record, Log* state);
   static void TakeStandby(const Record& record, Log* state);
   static std::vector<PartProof> StandbysOf(const Log& state);

@@ -14,9 +14,25 @@
 namespace kembar {
 namespace {
 
+bool HoldsContents(const SiteHolds& site, uint64_t record) {
+  return site.documents != nullptr && site.documents->Holds(record);
+}
+
+bool IsOnlyElsewhere(const InventoryScope& scope, uint64_t record) {
+  return scope.documents.missing != nullptr && scope.documents.missing->contains(record) &&
+         std::ranges::any_of(scope.others.sites,
+                             [record](const auto& site) { return HoldsContents(site, record); });
+}
+
+bool IsOfFill(const InventoryScope& scope, uint64_t record) {
+  return record != 0 && record <= scope.filled_to && IsOnlyElsewhere(scope, record);
+}
+
 bool MissingHere(const InventoryScope& scope, uint64_t record) {
-  return record == 0 ||
-         (scope.documents.missing != nullptr && scope.documents.missing->contains(record));
+  if (record == 0) return true;
+  if (scope.documents.missing == nullptr || !scope.documents.missing->contains(record))
+    return false;
+  return !(scope.counts_on_others || record <= scope.filled_to) || !IsOnlyElsewhere(scope, record);
 }
 
 // The id of the order by which this node has let the content of a put go; null: it has not.
@@ -29,8 +45,7 @@ const std::string* ErasureOfPut(const InventoryScope& scope, uint64_t record) {
 bool HoldsWhole(const SiteHolds& site, uint64_t last_index, const NeededDocuments& needed) {
   return site.records_to >= std::max(last_index, needed.attachments_to) &&
          std::all_of(needed.records.begin(), needed.records.end(), [&site](uint64_t record) {
-           return site.records_to >= record && site.documents != nullptr &&
-                  site.documents->Holds(record);
+           return site.records_to >= record && HoldsContents(site, record);
          });
 }
 
@@ -76,7 +91,7 @@ Result<std::vector<NeededDocument>> DescribeNeeds(const Store& store, const Inve
     if (only_lacking && (!IsLack(need.end.flaw) || arriving)) continue;
     ASSIGN_OR_RETURN(documents.emplace_back(), summarizer.Describe(need));
     if (!only_lacking) RETURN_IF_ERROR(summarizer.FindFirstReceipt(&documents.back()));
-    documents.back().arriving = arriving;
+    documents.back().arriving = arriving || IsOfFill(scope, need.end.index);
     if (const std::string* id = ErasureOfPut(scope, need.end.index))
       documents.back().erasure_id = *id;
   }
@@ -136,6 +151,7 @@ void PackageJudge::AddDocument(uint64_t record, Flaw flaw, PackageInfo* package)
   flaw = FlawHere(scope_, record, flaw);
   if (record != 0) ++package->documents;
   if (IsLack(flaw)) ++package->missing_documents;
+  if (!IsLack(flaw) && IsOfFill(scope_, record)) ++package->arriving_documents;
   if (flaw == Flaw::kUnchecked) ++package->unchecked_documents;
 }
 

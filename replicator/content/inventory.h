@@ -111,6 +111,10 @@ struct InventoryScope {
   PackageNames waiting = {};
   // The packages that have files of new bids, whose rows seem to be in another database.
   PackageNames without_rows = {};
+  // These two are about contents that this node lacks, and another site holds. Up to this record
+  // they are arriving (FileFill).
+  uint64_t filled_to = 0;
+  bool counts_on_others = false;  // they count as being here
   bool operator==(const InventoryScope&) const = default;
 };
 

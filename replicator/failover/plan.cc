@@ -9,20 +9,20 @@
 namespace kembar::failover {
 namespace {
 
-// A version whose contents never arrived counts as not yet recorded, unless a site that responds
-// can still bring them. Records beyond the commit index need no check: their contents were sent
-// before them, or else they are such versions.
+// A version whose contents never arrived counts as not yet recorded. Other missing contents are no
+// doubt if a site that has promised holds them: it stays, and the candidate fetches them. Records
+// beyond the commit index need no check: their contents were sent before them, or else they are
+// such versions.
 void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& promises,
                     Completeness* result) {
   const DocumentsHeld& held = candidate.documents;
   const auto all_checked = [](const NodeFact& node) {
     return node.documents.checked_to >= node.commit_index;
   };
-  const auto holder = std::ranges::find_if(promises, [&](const NodeFact& node) {
-    return node.commit_index >= candidate.commit_index && node.documents.missing == 0 &&
-           node.name != candidate.name && all_checked(node);
+  const bool lacks = std::ranges::none_of(promises, [&](const NodeFact& node) {
+    return node.documents.missing <= node.documents.never_arrived &&
+           (node.name == candidate.name || node.documents.checked_to >= candidate.commit_index);
   });
-  const bool lacks = held.missing > (holder == promises.end() ? held.never_arrived : 0);
   if (!lacks && all_checked(candidate)) return;
   Msg doubt;
   if (lacks) {
@@ -33,7 +33,6 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
     doubt = Msg("site {} has checked its documents only up to record {} of {}",
                 {candidate.name, held.checked_to, candidate.commit_index});
   }
-  if (holder != promises.end()) doubt += Msg("; site {} holds all documents", {holder->name});
   result->doubts.push_back(std::move(doubt));
 }
 

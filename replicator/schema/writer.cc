@@ -14,8 +14,8 @@ namespace {
 using WriterJson = nlohmann::ordered_json;
 
 constexpr int64_t kMoveLastsUs = 7 * kDayUs;
-constexpr std::string_view kWriterItemWords[] = {"claim", "reply", "question",
-                                                 "flush", "stop",  "move"};
+constexpr std::string_view kWriterItemWords[] = {"claim", "reply", "question", "flush",
+                                                 "stop",  "move",  "fill"};
 
 std::string DumpWriterJson(const WriterJson& json) {
   return json.dump(-1, ' ', false, WriterJson::error_handler_t::replace);
@@ -47,6 +47,20 @@ WriterInstance WriterInstanceIn(const WriterJson& claim, const char* key) {
           .object = WriterText(*found, "object"),
           .run = WriterText(*found, "run"),
           .pid = static_cast<int64_t>(WriterNumber(*found, "pid"))};
+}
+
+FileFill FileFillIn(const WriterJson& json, uint64_t index, int64_t time_us) {
+  const Result<int64_t> begun_us = ParseTime(WriterText(json, "begun"));
+  return {.mark = WriterText(json, "mark"),
+          .site = WriterText(json, "site"),
+          .restored = WriterNumber(json, "restored"),
+          .files = WriterNumber(json, "files"),
+          .owner = WriterText(json, "owner"),
+          .usual_owner = WriterText(json, "usual_owner"),
+          .begun_us = begun_us.ok() ? *begun_us : time_us,
+          .ended = json.contains("ended"),
+          .index = index,
+          .time_us = time_us};
 }
 
 // A clone of the machine has the same place. So has the bare mount point of a directory.
@@ -101,6 +115,14 @@ std::string EncodeWriterOrder(const WriterOrder& order) {
   return DumpWriterJson(json);
 }
 
+std::string EncodeFileFill(const FileFill& fill) {
+  WriterJson json = {{"mark", fill.mark},         {"site", fill.site},
+                     {"restored", fill.restored}, {"files", fill.files},
+                     {"owner", fill.owner},       {"usual_owner", fill.usual_owner}};
+  if (fill.ended) json.update({{"begun", JsonTime(fill.begun_us)}, {"ended", true}});
+  return DumpWriterJson(json);
+}
+
 std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note) {
   auto json = ParseJson<WriterJson>(order);
   if (!note.site.empty()) json["site"] = note.site;
@@ -149,7 +171,17 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
     stop_index = index;
   } else if (is(WriterItem::kMove)) {
     move = order;
+    move_index = index;
+  } else if (is(WriterItem::kFill)) {
+    fill = FileFillIn(json, index, time_us);
   }
+}
+
+const FileFill* WriterItems::OpenFill() const {
+  if (!fill || fill->ended || fill->restored == 0) return nullptr;
+  const bool is_replaced =
+      move && move_index > fill->index && !move->mark.empty() && move->mark != fill->mark;
+  return is_replaced ? nullptr : &*fill;
 }
 
 bool WriterItems::IsMoving(int64_t now_us) const {

@@ -24,6 +24,7 @@ enum class WriterItem : uint8_t {
   kFlush,     // by a person: record all that the source has accepted
   kStop,      // by a person: a WriterOrder
   kMove,      // by a person: a WriterOrder
+  kFill,      // by a person: a FileFill
 };
 // The names of all these items of a source begin with this.
 std::string WriterItemPrefix(std::string_view source);
@@ -71,6 +72,21 @@ struct WriterOrder {
   std::string mark = {};
 };
 
+// A takeover has let SPSE start before its old files were restored (docs/internals/recovery.md,
+// "The fill"). It appends this before its move, and the fill appends it again at its end.
+struct FileFill {
+  std::string mark;  // as in the move
+  std::string site;
+  uint64_t restored = 0;                     // the files are those of this record
+  uint64_t files = 0;                        // so many were left for the fill
+  std::string owner = {}, usual_owner = {};  // of --owner, and as in FilesCopy
+  int64_t begun_us = 0;
+  bool ended = false;
+  // These two are those of the record.
+  uint64_t index = 0;
+  int64_t time_us = 0;
+};
+
 // Each number is the index of the order or question that is answered.
 struct WriterReply {
   uint64_t question = 0;
@@ -85,6 +101,7 @@ struct WriterReply {
 std::string EncodeWriterClaim(const WriterClaim& claim);
 WriterClaim DecodeWriterClaim(std::string_view payload);
 std::string EncodeWriterOrder(const WriterOrder& order);
+std::string EncodeFileFill(const FileFill& fill);
 std::string EncodeWriterReply(const WriterReply& reply);
 
 // What the log says about the writer of one source.
@@ -92,9 +109,10 @@ struct WriterItems {
   std::optional<WriterClaim> claim;
   std::optional<WriterOrder> move;
   std::optional<WriterOrder> stop;
+  std::optional<FileFill> fill;
   WriterReply reply;
   // The indices of the newest ones; 0: there is none.
-  uint64_t question_index = 0, flush_index = 0, stop_index = 0, reply_index = 0;
+  uint64_t question_index = 0, flush_index = 0, stop_index = 0, reply_index = 0, move_index = 0;
 
   // Takes the newest version of an item that is not deleted.
   void Add(std::string_view item, std::string_view payload, uint64_t index, int64_t time_us);
@@ -102,6 +120,8 @@ struct WriterItems {
   bool IsStopped() const { return stop && stop->of == id(); }
   // A move that nobody has used ends after a week, so that it cannot admit a clone months later.
   bool IsMoving(int64_t now_us) const;
+  // Null: no files are on their way. The move of a later takeover ends a fill too.
+  const FileFill* OpenFill() const;
 };
 
 // How the directory or database compares with the end of the log.

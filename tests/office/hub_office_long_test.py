@@ -59,6 +59,7 @@ class HubOfficeTest(RedmineTest):
         self.application.stop()
         for _ in range(10):
             self.application.add_issue([400_000, 5000])
+        self.tebo.shell(f"find {UPLOADS} -type f -exec touch -d '3 years ago' {{}} +")
         self.bungo = self.add_server(
             "bungo", Server("bungo", "10.3.0.5", self.jambi.root, self.network, self.jambi.shared))
         DebianPostgres().install(self.bungo)
@@ -114,6 +115,9 @@ class HubOfficeTest(RedmineTest):
         self.assertEqual(self.tebo.shell("cat /etc/kembar/access.toml"), rights)
         self.application.server = self.tebo
         self.application.serve()
+        self.assertIn("old files are still to come", shown)
+        wait_for("the service to bring them",
+                 lambda: "The fill has ended" in self.tebo.shell("journalctl -u kembar-fill"), 120, poll_s=2)
         self.assertEqual(self.application.downloads(), self.application.bids)
         self.enter_receivers(self.tebo)
         self.assert_safe_now(self.tebo)

@@ -306,7 +306,7 @@ Result<failover::NodeFact> Operator::Promise(const std::string& node, const fail
                           .promised_to = answer.promised_to,
                           .held = answer.held,
                           .documents = Documents(node, answer.commit_index)};
-  if (node == fence.candidate) lacks_documents_ = fact.documents.missing > 0;
+  if (fact.documents.missing == 0) with_documents_.insert(fence.epoch);
   return fact;
 }
 
@@ -334,8 +334,9 @@ void Operator::OnToolEnded() {
   if (result.status.ok()) {
     if (result.lossless && result.acknowledging) {
       world_->truth(order_.log).OnNothingLost(promoted_epoch_, promised_[promoted_epoch_]);
-      if (lacks_documents_) {
-        Fail("P5: \"lost: none\", but documents are missing at " + request_.to);
+      if (!with_documents_.contains(promoted_epoch_)) {
+        Fail("P5: \"lost: none\", but no site that stays with " + request_.to +
+             " has the documents");
       }
     }
     return Finish(

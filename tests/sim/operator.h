@@ -106,7 +106,7 @@ class Operator {
   failover::Request request_;
   std::optional<failover::Proposer> tool_;
   int runs_ = 0;
-  bool lacks_documents_ = false;  // says the candidate in its last promise
+  std::set<uint64_t> with_documents_;  // the epochs that a node with all documents has promised
   bool promote_sent_ = false;
   std::map<uint64_t, std::set<std::string>> promised_;  // who, by epoch
   uint64_t promoted_epoch_ = 0;

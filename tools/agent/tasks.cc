@@ -268,7 +268,8 @@ ComponentReport ReportOf(const documents::SourceStatus& s, const files::SourceOp
                          .waits_for = s.waits_for.substr(0, kReportedPathMax),
                          .departed_us = s.departed_us,
                          .backlog = s.backlog,
-                         .backlog_unknown = s.measured_ns == 0};
+                         .backlog_unknown = s.measured_ns == 0,
+                         .fill = s.fill};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
   out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
   out.Gauge("files", "Files in the log that are not deleted.", s.files);

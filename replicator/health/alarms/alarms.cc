@@ -13,6 +13,7 @@
 #include "replicator/health/alarms/peers.h"
 #include "replicator/health/alarms/place_alarms.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/texts.h"
 
 namespace kembar {
 namespace {
@@ -266,6 +267,7 @@ class AlarmJudge {
     RaiseAll(DrillAlarms(log.drills, holds_packages, facts_.wall_us));
     for (const ArchiveReport& one : log.archives) RaiseAll(ArchiveAlarms(one, facts_.wall_us));
     RaiseAll(log.refused_writers);
+    if (log.fill_left) JudgeFill(*log.fill_left);
     for (const SourceSeen& source : log.sources) {
       if (!source.retired) JudgeSource(log, source);
     }
@@ -288,6 +290,13 @@ class AlarmJudge {
       part.subjects = SubjectNames(part.subjects);
       for (std::string& subject : part.subjects) subject = MarkedSubject(subject, kLackedHere);
     }
+  }
+
+  void JudgeFill(const FillProgress& left) {
+    const Msg time = left.seconds == 0 ? Msg("not known") : DurationMsg(left.seconds * 1'000);
+    if (left.files > 0)
+      Raise(Condition::kOldFilesComing, {std::to_string(left.files), time.English()});
+    if (left.lacks_space) Raise(Condition::kOldFilesLackSpace);
   }
 
   void JudgeQuota(const LogSpace& space) {

@@ -23,9 +23,11 @@
 #include "replicator/health/evidence/damage.h"
 #include "replicator/health/evidence/drill.h"
 #include "replicator/health/evidence/proof.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/health/evidence/signing.h"
 #include "replicator/health/space/disk_space.h"
 #include "replicator/log/lost_end.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar {
 
@@ -108,6 +110,8 @@ struct LogFacts : ReplicaStatus {
   bool without_receiver = false;  // at a hub: no receiver in notify.toml names this log
   std::string undelivered = {};   // what kembar-notify could not deliver to those who name it
   OfficeSites office = {};
+  std::optional<FileFill> fill = {};           // that of the last takeover which had one
+  std::optional<FillProgress> fill_left = {};  // unset: no fill is open
 };
 
 // The bucket in which a node keeps its packs.

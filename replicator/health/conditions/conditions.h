@@ -93,6 +93,8 @@ enum class Condition : uint8_t {
   kIndexBuilding,
   kPacksUnread,
   kBeingFilled,
+  kOldFilesComing,
+  kOldFilesLackSpace,
   kPackagesIncomplete,
   kFilesUnassigned,
   kFilesMissing,

@@ -6,6 +6,9 @@
 namespace kembar::condition_table {
 namespace {
 
+constexpr MsgPattern kMeaningOfOldFiles(
+    "After a takeover, SPSE runs with the files of its current work. Old files follow, and SPSE "
+    "cannot open one before it has come. None of them is lost.");
 constexpr FixedList<StepRow, 7> kWaitForOtherSite = {
     Do(MsgPattern("wait until the other site has caught up"), At::kAny),
     {kLasts, MsgPattern("find the fault at each site"), At::kAny, kTypeDoctor}};
@@ -109,6 +112,19 @@ constexpr Row kSiteRows[] = {
         .Steps({kWait,
                 {MsgPattern("that takes days"), MsgPattern("bring the files on a disk"), At::kSite,
                  "kembarctl import contents DIR --at {site}{log}"}}),
+    Row(kOldFilesComing, "old-files-coming", kWarning, Layer::kLink)
+        .Says(MsgPattern("SPSE still lacks {} old {file|files} (time left: {})"),
+              {Field::kNumber, Field::kDetails})
+        .Means(kMeaningOfOldFiles)
+        .Steps({kWait,
+                {MsgPattern("the number does not fall"), MsgPattern("start the fill"), At::kSpse,
+                 "systemctl start kembar-fill"}}),
+    Row(kOldFilesLackSpace, "old-files-lack-space", kWarning, Layer::kLink)
+        .Says(MsgPattern("the disk of SPSE's uploads is too full for the old files"))
+        .Means(kMeaningOfOldFiles)
+        .Is(trait::kPublic)
+        .Step(MsgPattern("see what fills that disk, or enlarge it. The fill then goes on"),
+              At::kSpse, "du -xh --max-depth=1 DIR"),
     Row(kCatchingUp, "catching-up", kWarning, Layer::kLink, kLinkDown)
         .Says(MsgPattern("the mirror site is fetching what it missed"))
         .Means(kMeaningOfCatchingUp)

@@ -100,7 +100,15 @@ nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
   if (!report.waits_for.empty()) json["waits_for"] = ReadableText(report.waits_for);
   AddReportedTime(report.wrote.seen ? "wrote" : "no_write_since", report.wrote.time_us, &json);
   if (report.doubt != SourceDoubt{}) json["doubt"] = DoubtJson(report.doubt);
+  if (const auto& fill = report.fill)
+    json["fill"] = {{"files", fill->files}, {"left_s", fill->seconds}, {"full", fill->lacks_space}};
   return json;
+}
+
+FillProgress FillProgressIn(const nlohmann::json& json) {
+  return {json.value("files", uint64_t{0}),
+          std::clamp(json.value("left_s", int64_t{0}), int64_t{0}, kReportedBehindMaxMs / 1'000),
+          json.value("full", false)};
 }
 
 // Throws if a key has the wrong type.
@@ -116,7 +124,9 @@ CaptureReport CaptureReportIn(const nlohmann::json& json) {
           .departed_us = ReportedTime(json, "departed"),
           .backlog = BacklogIn(json.contains("backlog") ? json.at("backlog") : json),
           .wrote = {ReportedTime(json, wrote ? "wrote" : "no_write_since"), wrote},
-          .doubt = json.contains("doubt") ? DoubtIn(json.at("doubt")) : SourceDoubt{}};
+          .doubt = json.contains("doubt") ? DoubtIn(json.at("doubt")) : SourceDoubt{},
+          .fill = json.contains("fill") ? std::optional(FillProgressIn(json.at("fill")))
+                                        : std::nullopt};
 }
 
 }  // namespace

@@ -20,6 +20,13 @@ namespace kembar {
 
 inline constexpr size_t kReportedPathMax = 500;  // a longer path is cut
 
+// What is left of the open fill of a takeover (FileFill).
+struct FillProgress {
+  uint64_t files = 0;
+  int64_t seconds = 0;  // 0: not known
+  bool lacks_space = false;
+};
+
 struct CaptureReport {
   // The records before this report hold all that the source accepted before this time, by the
   // agent's clock. 0: the initial sync is not finished.
@@ -37,6 +44,7 @@ struct CaptureReport {
   UploadBacklog backlog = {};
   LastWrite wrote = {};
   SourceDoubt doubt = {};  // `until_us` keeps its limit already, so that older nodes keep it too
+  std::optional<FillProgress> fill = {};
 };
 // The report of a directory can carry that of a database, so that one record serves both. Such a
 // report counts only if the same agent has written the database's last own report.

@@ -18,6 +18,7 @@
 #include "replicator/health/conditions/conditions.h"
 #include "replicator/health/conditions/gaps.h"
 #include "replicator/health/evidence/doubt.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/health/evidence/upload_backlog.h"
 #include "tools/common/settings/agent_config.h"
 
@@ -51,6 +52,7 @@ struct ComponentReport {
   int64_t departed_us = 0;     // as in CaptureReport
   UploadBacklog backlog = {};
   bool backlog_unknown = false;  // this process has not scanned the folder yet
+  std::optional<FillProgress> fill = {};
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer

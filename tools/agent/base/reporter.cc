@@ -456,7 +456,8 @@ CaptureReport ReportScheduler::NoteWritten(const ComponentReport& report, PollTi
               .departed_us = departed_us_,
               .backlog = report.backlog,
               .wrote = checked_.wrote,
-              .doubt = checked_.doubt};
+              .doubt = checked_.doubt,
+              .fill = report.fill};
   return written_;
 }
 

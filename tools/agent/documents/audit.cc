@@ -199,7 +199,7 @@ Status Auditor::ReadSlice(const files::Tree& tree, const IsHeldFn& is_held) {
 // Compares the file next_ with the log. `read` says how reading it has ended.
 Status Auditor::Compare(const files::Tree& tree, const Status& read,
                         const files::KnownVersion& known, bool is_held) {
-  if (files::IsOwnFile(next_) || differing.contains(next_)) return {};
+  if (files::IsOwnFile(next_) || known.pending || differing.contains(next_)) return {};
   const bool is_settled =
       files::IsAsKnown(known, reader_->facts()) && !files::WentBack(known, reader_->facts());
   if (read.ok() && (is_settled || IsStillDamaged(next_, reader_->facts()))) {

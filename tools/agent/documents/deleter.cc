@@ -104,6 +104,7 @@ std::vector<std::string> Deleter::SurelyVanished(const files::Tree& tree) {
   std::erase_if(vanished_, [&](const auto& entry) {
     const std::string& path = entry.first;
     if (!known_.contains(path)) return true;  // a turn that failed has recorded its deletion
+    if (known_.at(path).pending) return true;
     const Status there = tree.Stat(path).status();
     const std::string link = there.ok() ? "" : tree.LinkOnTheWayTo(path);
     if (there.ok() && !parts_.skips(path)) parts_.candidates.Add(path);

@@ -102,13 +102,14 @@ uint64_t DeletionGate::CountLost(const std::vector<std::string>& paths) const {
 // A circuit breaker. Once it has tripped on settled files, the reason is latched in `too_many_`
 // until files are deleted or all are back. Files that return one by one do not reset it.
 std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool settled) {
-  const files::KnownFiles& known = recorder_.known();
+  const size_t known = recorder_.known().size();
+  const size_t present = known - std::min(known, recorder_.fill().value_or(FillProgress()).files);
   if (CurrentPermission().expected) return {};
   if (!too_many_.empty()) return too_many_;
   std::string why;
-  if (known.size() > 1 && paths.size() >= known.size()) {
+  if (present > 1 && paths.size() >= present) {
     why = Msg("everything in {} is gone: is it mounted?", {options_.dir}).English();
-  } else if (options_.mass_delete.IsExceeded(CountLost(paths), known.size())) {
+  } else if (options_.mass_delete.IsExceeded(CountLost(paths), present)) {
     why = Msg("more than {} % of all files vanished at once", {options_.mass_delete.percent})
               .English();
   }

@@ -14,6 +14,7 @@ namespace kembar::documents {
 Status DirectoryWriter::Check(const files::Tree& tree, bool confirmed) {
   if (gate_ != nullptr && !gate_->holds()) in_doubt_ = true;
   if (!in_doubt_) return {};
+  RETURN_IF_ERROR(recorder_->FollowFill(tree, /*at_once=*/true).status());
   const files::KnownFiles& known = recorder_->known();
   client::WriterGate::Admission admission;
   if (gate_ != nullptr) {
@@ -26,6 +27,8 @@ Status DirectoryWriter::Check(const files::Tree& tree, bool confirmed) {
         .bare = !known.empty() && !files::HoldsKnownFiles(tree, known)};
     ASSIGN_OR_RETURN(admission, gate_->Admit(reading, stop_));
   }
+  // The takeover may have begun its fill just now, before the move.
+  if (admission.taken) RETURN_IF_ERROR(recorder_->FollowFill(tree, /*at_once=*/true).status());
   if (!confirmed && !admission.taken) RETURN_IF_ERROR(RefuseOldCopy(tree));
   // A takeover restores the canary of its recovery point. With the former writer's last one in the
   // log, an agent that restarts before it has recorded its own would refuse the directory as an old

@@ -102,8 +102,9 @@ void PlaceRecorder::Examine(const files::Tree& tree, const std::string& path,
   }
   const auto known = known_.find(path);
   if (wanted == (known == known_.end() ? std::nullopt : std::optional(known->second))) return;
-  // A file that is new or has changed may still grow. It is synced with its content.
   const auto file = recorder_->known().find(path);
+  if (!facts.ok() && file != recorder_->known().end() && file->second.pending) return;
+  // A file that is new or has changed may still grow. It is synced with its content.
   const bool waits = facts.ok() && !directory &&
                      (file == recorder_->known().end() || !files::IsAsKnown(file->second, *facts));
   recorder_->disk().Note(waits ? files::ParentOf(path) : path);

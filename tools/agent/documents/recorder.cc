@@ -105,6 +105,7 @@ Status Recorder::Load(const DiffersFn& differs) {
       file.until_ns = old->second.until_ns;
       file.ctime_ns = old->second.ctime_ns;
       file.inode = old->second.inode;
+      file.pending = old->second.pending;
       old->second = std::move(file);
     } else if (files::KnownVersion& other = others[document.path]; other.listed_at < placed.index) {
       other = std::move(file);
@@ -144,7 +145,24 @@ Status Recorder::Load(const DiffersFn& differs) {
   loaded_as_of_ = as_of;
   known_at_ = as_of.index();
   loaded_ = true;
+  fill_.Forget();
   return {};
+}
+
+Result<bool> Recorder::FollowFill(const files::Tree& tree, bool at_once) {
+  if (at_once) fill_.Forget();
+  if (!fill_.IsDue()) return false;
+  WriterItems items;
+  RETURN_IF_ERROR(ForEachLiving({}, kNoPackage, WriterItemPrefix(source_), [&](const auto& one) {
+    items.Add(one.item, one.payload, one.index, one.time_us);
+  }));
+  return fill_.Take(items, tree, &known_);
+}
+
+void Recorder::NoteThere(const std::string& path, const files::FileFacts& facts) {
+  const auto known = known_.find(path);
+  if (known == known_.end() || !std::exchange(known->second.pending, false)) return;
+  if (files::IsAsKnown(known->second, facts)) known->second.until_ns = facts.ctime_ns;
 }
 
 // Another primary may have all records, and yet lack their contents.

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/agent/documents/fill_watch.h"
 #include "tools/agent/documents/transfers.h"
 #include "tools/agent/documents/uploader_name.h"
 #include "tools/agent/documents/watcher.h"
@@ -46,6 +47,11 @@ class Recorder {
   // Whether a Load since the last call has found that the log lacks what it had acknowledged.
   bool TakeLoss() { return std::exchange(has_lost_, false); }
   const files::KnownFiles& known() const { return known_; }
+  // Sets KnownVersion::pending, now and then, or `at_once`. Returns whether a fill has just ended.
+  Result<bool> FollowFill(const files::Tree& tree, bool at_once = false);
+  const std::optional<FillProgress>& fill() const { return fill_.progress(); }
+  // The path has a file now. If it was pending and looks as in the log, it need not be read.
+  void NoteThere(const std::string& path, const files::FileFacts& facts);
   // How many records of documents, of all sources, Load could not read.
   uint64_t unreadable() const { return unreadable_; }
   // The directories of this source where a file system is mounted, as the log knows them.
@@ -162,6 +168,7 @@ class Recorder {
   UploaderName uploader_;
   DiskSync disk_;
   Transfers transfers_;
+  FillWatch fill_;
   int64_t ask_space_ns_ = 0;
   bool is_writer_ = false;  // OfferWhatFits was called. Another agent must give nothing up
   bool knows_lookalikes_ = false;

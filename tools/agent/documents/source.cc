@@ -85,6 +85,8 @@ class DocumentsSource::Capture {
     if (rollback_.WentBack(hints_)) reconcile_at_ns_ = 0;
     Recognize(tree);
     TakeHints(tree, std::exchange(hints_, {}));
+    ASSIGN_OR_RETURN(const bool fill_ended, recorder_.FollowFill(tree));
+    if (fill_ended) reconcile_at_ns_ = 0;
     RETURN_IF_ERROR(CheckWriter(tree));
     if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
     if (canary_.WriteIfDue(tree, {other_root_, confirmed_})) candidates_.Touch(kCanaryFile);
@@ -301,6 +303,7 @@ class DocumentsSource::Capture {
     candidates_.Compare(directory, scan);
     for (const auto& [path, facts] : scan.files) {
       recorder_.SetInode(path, facts.inode);
+      recorder_.NoteThere(path, facts);
       if (Differs(path, facts) || WasRecordedOpen(path) || rereader_.Consider(path, facts, false)) {
         candidates_.Add(path);
       } else {
@@ -383,6 +386,7 @@ class DocumentsSource::Capture {
       }
       return Verdict::kGone;
     }
+    recorder_.NoteThere(path, *facts);
     // Never record the canary of a wrong directory, which would then look like the right one.
     if (other_root_ && path == kCanaryFile) return Verdict::kDrop;
     const bool closed_since =
@@ -509,6 +513,7 @@ class DocumentsSource::Capture {
     facts_.departed_us = watermark_.DepartedUs();
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
+    facts_.fill = recorder_.fill();
     MeasureBacklog(now_ns);
     facts_.upload = recorder_.transfers().totals();
     troubles_.CountUnreadable();

@@ -22,10 +22,12 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
 
+#include "replicator/health/evidence/reports.h"
 #include "replicator/health/evidence/upload_backlog.h"
 #include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
@@ -59,6 +61,7 @@ struct SourceStatus {
   uint64_t recorded = 0;  // versions that this process recorded
   uint64_t deleted = 0;
   UploadBacklog backlog = {};
+  std::optional<FillProgress> fill = {};
   int64_t measured_ns = 0;  // the steady time of `backlog`; 0: it is not known yet
   files::UploadTotals upload;
   uint64_t symlinks = 0;    // links that the last reconciliation skipped

@@ -71,7 +71,8 @@ std::vector<std::string> Vanished(const KnownFiles& known, const std::string& di
     const std::string& path = at->first;
     // Names such as "a-b" are sorted between "a" and "a/b".
     if (!path.starts_with(directory)) break;
-    if (IsBelow(path, directory) && HasVanished(path, scan)) vanished.push_back(path);
+    if (!at->second.pending && IsBelow(path, directory) && HasVanished(path, scan))
+      vanished.push_back(path);
   }
   return vanished;
 }
@@ -81,7 +82,8 @@ std::set<std::string> Unmounted(std::set<std::string> mounts, const KnownFiles& 
   std::erase_if(mounts, [&](const std::string& mount) {
     return scan.mounts.contains(mount) ||
            std::none_of(known.lower_bound(mount), known.end(), [&](const auto& file) {
-             return IsBelow(file.first, mount) && !scan.files.contains(file.first);
+             return IsBelow(file.first, mount) && !file.second.pending &&
+                    !scan.files.contains(file.first);
            });
   });
   return mounts;

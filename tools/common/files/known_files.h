@@ -29,6 +29,7 @@ struct KnownVersion {
   uint64_t listed_at = 0;          // the index of its record, if the last listing of the log had it
   int64_t ctime_ns = 0;            // as in Document
   uint64_t inode = 0;              // as this process has seen it; 0: not known
+  bool pending = false;            // see pending_files.h
 
   bool IsSameVersion(const KnownVersion& other) const {
     return package == other.package && size == other.size && mode == other.mode &&
@@ -67,7 +68,7 @@ int SizeClass(uint64_t bytes);
 // Whether `scan` did not find the file. False in a directory that could not be read, because the
 // file may still exist there.
 bool HasVanished(const std::string& path, const TreeScan& scan);
-// Lists the known files below `directory` ("": the root) that have vanished.
+// Lists the known files below `directory` ("": the root) that have vanished. None is pending.
 std::vector<std::string> Vanished(const KnownFiles& known, const std::string& directory,
                                   const TreeScan& scan);
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <ranges>
 #include <vector>
 
 #include "node/service/clock.h"
@@ -15,12 +16,12 @@ namespace {
 using KnownEntry = KnownFiles::value_type;
 
 constexpr size_t kNewestChecked = 16;
-constexpr size_t kSamplesChecked = 200;
+constexpr ptrdiff_t kSamplesChecked = 200;
 
 std::vector<const KnownEntry*> RecordedLast(const KnownFiles& known) {
   std::vector<const KnownEntry*> files;
   for (const KnownEntry& file : known) {
-    if (!IsOwnFile(file.first)) files.push_back(&file);
+    if (!IsOwnFile(file.first) && !file.second.pending) files.push_back(&file);
   }
   const auto end = files.begin() + static_cast<ptrdiff_t>(std::min(files.size(), kNewestChecked));
   std::partial_sort(files.begin(), end, files.end(), [](const KnownEntry* a, const KnownEntry* b) {
@@ -44,11 +45,10 @@ bool WasNeverThere(const Tree& tree, const KnownEntry& file) {
 }  // namespace
 
 bool HoldsKnownFiles(const Tree& tree, const KnownFiles& known) {
-  const size_t step = known.size() / kSamplesChecked + 1;
-  size_t count = 0;
-  return std::ranges::any_of(known, [&](const KnownEntry& file) {
-    return count++ % step == 0 && tree.Stat(file.first).ok();
-  });
+  auto expected = known | std::views::filter([](const auto& file) { return !file.second.pending; });
+  const auto step = std::ranges::distance(expected) / kSamplesChecked + 1;
+  return std::ranges::any_of(expected | std::views::stride(step),
+                             [&](const KnownEntry& file) { return tree.Stat(file.first).ok(); });
 }
 
 SourceTrace TraceOfDirectory(const Tree& tree, const KnownFiles& known,

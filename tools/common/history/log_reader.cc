@@ -243,6 +243,7 @@ Result<std::vector<NeededDocument>> LogReader::Documents(const std::string& pack
   auto request = client::RequestFor<v1::ShowPackageRequest>(log_);
   request.set_package(package);
   request.set_living(true);
+  request.set_count_on_others(counts_on_others_);
   *request.mutable_as_of() = Resolved(as_of);
   std::vector<NeededDocument> documents;
   const auto take = [&documents](const v1::ShowPackageResponse& part) {
@@ -306,6 +307,7 @@ Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of,
                                                      const v1::ListPackagesRequest& search) {
   auto request = client::RequestFor<v1::ListPackagesRequest>(log_);
   request.MergeFrom(search);
+  request.set_count_on_others(counts_on_others_);
   constexpr int kNamedMax = 1'000;  // for more, it is faster to list all
   if (request.names_size() > kNamedMax) request.clear_names();
   *request.mutable_as_of() = as_of;

@@ -67,6 +67,8 @@ class LogReader : public LogHistory {
 
   const std::string& name() const { return log_; }
   client::NodeStubs* node() const { return node_.get(); }
+  // For Packages and Documents, contents that only another site holds are not missing.
+  void CountOnOtherSites() { counts_on_others_ = true; }
 
   Status Versions(const HistoryQuery& query, const Each& each) override;
   Status Records(uint64_t after, uint64_t to, const Each& each) override;
@@ -131,7 +133,7 @@ class LogReader : public LogHistory {
   const std::string log_;
   const std::stop_token stop_;
   ReadRules rules_;
-  bool strict_ = false;
+  bool strict_ = false, counts_on_others_ = false;
   std::optional<v1::AsOf> result_as_of_;  // set by AsOf
 };
 

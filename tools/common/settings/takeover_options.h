@@ -21,10 +21,11 @@ struct TakeoverOptions {
   std::vector<std::string> without = {};
   std::string dsn = {}, database = {}, dir = {}, owner = {}, config_dir = {};
   std::string as_of = {}, reason = {};
+  std::string wait_for = {};                 // "open", "all", or empty
   std::string set_aside = {};                // a place of this server that nobody needs
   std::vector<std::string> extensions = {};  // a superuser may create these
   bool dry_run = false, rehearse = false, due = false, remember = false, no_start = false;
-  bool trust_schema = false, accept_loss = false, emergency = false;
+  bool trust_schema = false, accept_loss = false, emergency = false, fill = false;
   // These are no options.
   std::string here = {};    // the node of this server; empty: not known
   TlsFiles tls = {};        // of this program

@@ -214,7 +214,19 @@ Status MoveSource(const client::LogHandle& handle, const std::string& source, Wr
   ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
   move.of = items.id();
   const std::string payload = WithTakeoverNote(EncodeWriterOrder(move), note);
-  return handle.Put(kNoPackage, WriterItemName(source, WriterItem::kMove), payload).status();
+  RETURN_IF_ERROR(
+      handle.Put(kNoPackage, WriterItemName(source, WriterItem::kMove), payload).status());
+  // SPSE leaves the folder of an earlier takeover. A later order must not open its fill again.
+  FileFill fill = items.fill.value_or(FileFill{.ended = true});
+  const bool leaves = move.mark.empty() ? note.site != fill.site : move.mark != fill.mark;
+  if (fill.ended || note.site.empty() || !leaves) return {};
+  fill.ended = true;
+  return PutFill(handle, source, fill);
+}
+
+Status PutFill(const client::LogHandle& handle, const std::string& source, const FileFill& fill) {
+  return handle.Put(kNoPackage, WriterItemName(source, WriterItem::kFill), EncodeFileFill(fill))
+      .status();
 }
 
 Result<bool> WriterAnswers(const client::LogHandle& handle, const std::string& source) {

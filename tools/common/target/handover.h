@@ -54,6 +54,7 @@ Status MoveSource(const client::LogHandle& handle, const std::string& source,
 // The same for a takeover. It sets `move.of`.
 Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move,
                   const TakeoverNote& note);
+Status PutFill(const client::LogHandle& handle, const std::string& source, const FileFill& fill);
 
 inline constexpr int64_t kWriterLivesMs = 90'000;  // a capture reports every 30 s
 // Asks the agent that has claimed the source whether it lives, as another agent would.

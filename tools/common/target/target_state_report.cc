@@ -10,6 +10,7 @@
 #include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/takeover_note.h"
+#include "tools/common/files/pending_files.h"
 #include "tools/common/files/trace.h"
 #include "tools/common/history/captured.h"
 #include "tools/common/history/log_reader.h"
@@ -244,14 +245,18 @@ bool HasAnyUpload(const files::Tree& tree) {
   return found;
 }
 
-Result<files::KnownFiles> ReadLoggedFiles(const client::LogHandle& handle,
+// Without the files that are still on their way into this folder.
+Result<files::KnownFiles> ReadLoggedFiles(const client::LogHandle& handle, const files::Tree& tree,
                                           const std::string& source, const v1::AsOf& as_of) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  history::LogReader log(node, handle.log());
+  ASSIGN_OR_RETURN(const WriterItems writer, ReadWriterItems(&log, source));
+  const auto pending = files::PendingFiles::OfFolder(writer, tree);
   files::KnownFiles known;
-  const auto take = [&known](const files::PlacedDocument& one) {
+  const auto take = [&](const files::PlacedDocument& one) {
+    if (pending && pending->Has(one)) return;
     known[one.document.path] = files::KnownFrom(one.package, one.document, one.time_us * 1'000);
   };
-  history::LogReader log(node, handle.log());
   RETURN_IF_ERROR(files::ForEachDocument(&log, as_of, {.source = source}, take, nullptr));
   return known;
 }
@@ -337,7 +342,7 @@ Result<TargetStateReport> ReadFolderTargetState(const client::LogHandle& handle,
   signs.filled = HasAnyUpload(*tree);
   if (!signs.filled && (signs.marked || signs.is_writer)) {
     ASSIGN_OR_RETURN(const auto logged,
-                     ReadLoggedFiles(handle, question.source, inspector.expected()));
+                     ReadLoggedFiles(handle, *tree, question.source, inspector.expected()));
     // An empty folder is not absent if the log has no file but the canary either.
     signs.filled = logged.size() == logged.count(kCanaryFile);
   }
@@ -348,7 +353,7 @@ Result<TargetStateReport> ReadFolderTargetState(const client::LogHandle& handle,
                        : InspectFolder(log.get(), dir));
   signs.target_office = owner.target_office;
   if (!signs.is_writer) return inspector.Inspect();
-  ASSIGN_OR_RETURN(files::KnownFiles logged, ReadLoggedFiles(handle, question.source, {}));
+  ASSIGN_OR_RETURN(files::KnownFiles logged, ReadLoggedFiles(handle, *tree, question.source, {}));
   signs.end = ReadFolderEnd(*tree, std::move(logged));
   return inspector.Inspect();
 }

@@ -9,6 +9,7 @@
 #include "replicator/base/join.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/kembarctl/base/commands.h"
+#include "tools/office/takeover/fill.h"
 #include "tools/restore/files/restore.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/folder_comparison.h"
@@ -211,6 +212,14 @@ Result<restore::DocumentSnapshot> DocumentsToCompare(Context* context, const std
             {CountMsg(found.outdated.size())}));
   }
   RETURN_IF_ERROR(restore::ChooseVersionsOfFolder(dir, &found));
+  ASSIGN_OR_RETURN(const auto fill, office::FindFill(context->handle, dir));
+  if (!fill) return found;
+  const size_t pending = std::erase_if(found.documents, [&fill](const files::PlacedDocument& one) {
+    return fill->pending.Has(one) && !fill->tree.Stat(one.document.path).ok();
+  });
+  if (pending > 0) {
+    Note(Msg("Not compared: {} old {file is|files are} still on the way.", {CountMsg(pending)}));
+  }
   return found;
 }
 

@@ -7,6 +7,7 @@
 #include "tools/kembarctl/sites/ask_rehearsal.h"
 #include "tools/kembarctl/terminal/screen.h"
 #include "tools/office/drills/rehearsal.h"
+#include "tools/office/takeover/fill.h"
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/takeover.h"
 
@@ -34,6 +35,13 @@ Result<TakeoverReport> RunTakeover(Context* context, const common::TakeoverOptio
   options.here = context->globals.here;
   options.tls = context->globals.tls;
   options.one_screen = OutputsShareScreen();
+  if (!options.wait_for.empty() && options.wait_for != "open" && options.wait_for != "all")
+    return WrongUsage(Msg("--wait-for must be open or all"),
+                      Msg::Plain("kembarctl takeover --help"));
+  if (options.fill) {
+    ASSIGN_OR_RETURN(office::TakeoverResult done, office::RunFill(context->handle, options));
+    return TakeoverReport{std::move(done.json), done.text};
+  }
   if (options.rehearse) {
     if (context->restore_target.IsLastGoodFiles()) {
       return WrongUsage(Msg("a rehearsal cannot use --as-of last-good-files"),

@@ -24,6 +24,7 @@ bool HasFailedDrill(const DrillRecords& drill_records);
 struct TakeoverTime {
   std::optional<double> seconds;  // without warm standbys; unset: it is not known
   Msg text;
+  std::optional<double> open_seconds = {};  // with --wait-for open, if that is worth a look
 };
 TakeoverTime ExpectTakeoverTime(const DrillRecords& drill_records, const TakeoverFacts& facts);
 

@@ -98,6 +98,11 @@ void JudgeDisks(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
               Msg("the disk of {} has too few inodes for {} {file|files}",
                   {disk.dir, CountMsg(disk.files)}),
               AnotherDirectory(facts));
+    } else if (disk.free_bytes - disk.bytes < disk.node_bytes) {
+      AddLack(agenda, false,
+              Msg("{} has {} of free space, and the files and the node's copies need about {}",
+                  {disk.dir, BytesMsg(disk.free_bytes), BytesMsg(disk.bytes + disk.node_bytes)}),
+              AnotherDirectory(facts));
     } else if (shared && disk.bytes > 0 && disk.free_bytes - disk.bytes < database->bytes) {
       AddLack(agenda, false,
               Msg("{} has {} of free space, and the files and the database need about {}",
@@ -292,6 +297,10 @@ Msg FilesStepText(const DirectoryFacts& directory) {
                 {directory.dir, CountMsg(directory.files)})
           : Msg("Restore {} {file|files} ({}) into {}.",
                 {CountMsg(directory.files), BytesMsg(directory.lacking_bytes), directory.dir});
+  if (directory.later_files > 0) {
+    text += " " + Msg("Of these, {} old {file follows|files follow} ({}) while SPSE runs.",
+                      {CountMsg(directory.later_files), BytesMsg(directory.later_bytes)});
+  }
   if (!directory.owner.empty()) text += " " + Msg("They belong to {}.", {directory.owner});
   if (directory.occupant == common::Occupant::kEarlier) {
     text += " " + Msg("{} other {file|files} there {is|are} set aside.",

@@ -28,6 +28,7 @@ struct DiskFacts {
   uint64_t files = 0, bytes = 0;  // that it must take
   uint64_t free_files = UINT64_MAX, free_bytes = 0;
   restore::PreservedAttributes keeps = {};
+  uint64_t node_bytes = 0;  // that this site's node has yet to fetch onto it
 };
 
 // The zones are named as in replicator/schema/office_zone.h.
@@ -84,6 +85,7 @@ struct DirectoryFacts {
   bool warm = false;
   Status trouble = {};  // why the directory cannot be used
   uint64_t files = 0, lacking_bytes = 0;
+  uint64_t later_files = 0, later_bytes = 0;  // those of them that a fill will bring
   std::vector<DiskFacts> disks = {};
   std::string in_the_way = {};  // a link or a mount where the log has a file or a directory
   common::Occupant occupant = common::Occupant::kNone;

@@ -366,7 +366,9 @@ Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetch
                               .owner_takes_all = true,
                               .whole = true,
                               .arrangement = &arrangement,
-                              .scratch = !sync};
+                              .scratch = !sync,
+                              .is_remote = copy.is_remote,
+                              .later = copy.later};
   if (trust != nullptr) {
     rules.trusts = std::bind_front(&restore::FileTrust::Trusts, trust);
     rules.in_place = std::bind_front(&restore::FileTrust::NoteRestored, trust);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/rebuild/new_server.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <optional>
 #include <vector>
@@ -9,6 +11,7 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/text/texts.h"
 #include "tools/office/site/running_site.h"
+#include "tools/office/site/site_files.h"
 #include "tools/office/switching/lost_agents.h"
 
 namespace kembar::office {
@@ -200,6 +203,35 @@ Status CheckLogHasHeldData(const client::LogHandle& handle, const std::string& s
                          : advice};
 }
 
+std::string FindHolder(const client::LogHandle& handle, const common::TakeoverOptions& options,
+                       bool lacks_files) {
+  const std::string& log = handle.log();
+  const client::NodeView* const here = handle.cluster()->Find(options.to);
+  const uint64_t missing = lacks_files ? UINT64_MAX : here->Log(log)->documents().missing();
+  if (missing == 0 || options.rehearse) return {};
+  if (options.dry_run && FindLostAgents(handle, options.to).empty()) return {};
+  std::pair<uint64_t, std::string> best{missing, ""};
+  for (const client::NodeView& node : handle.cluster()->nodes()) {
+    const v1::LogStatus* const held = node.reachable ? node.Log(log) : nullptr;
+    if (held == nullptr || node.name == options.to || held->documents().checked_to() == 0 ||
+        std::ranges::contains(options.without, node.name))
+      continue;
+    best = std::min(best, {held->documents().missing(), node.name});
+  }
+  return best.second;
+}
+
+void CountContentsToCome(const client::LogHandle& handle, const common::TakeoverOptions& options,
+                         std::vector<DiskFacts>* disks) {
+  struct stat data{};
+  // A node that runs on another server shares no disk with the folder.
+  if (::stat(DataFolderIn(options.config_dir).c_str(), &data) != 0) return;
+  const client::NodeView here = handle.cluster()->Ask(options.to);
+  const v1::LogStatus* const held = here.Log(handle.log());
+  const auto disk = std::ranges::find(*disks, data.st_dev, &DiskFacts::device);
+  if (held != nullptr && disk != disks->end()) disk->node_bytes = held->documents().left_bytes();
+}
+
 Result<bool> AwaitSiteCatchUp(const client::LogHandle& handle, const std::string& site,
                               CatchUpGoal enough, bool accept_loss) {
   RETURN_IF_ERROR(AwaitHolderOfLog(handle));
@@ -221,6 +253,7 @@ Result<bool> AwaitSiteCatchUp(const client::LogHandle& handle, const std::string
   if (!new_disk && !only_empty && FindLostAgents(handle, site).empty()) return false;
   const auto is_enough = [&] {
     return left.IsNothing() ||
+           (enough == CatchUpGoal::kMembership && left.counts && left.unchecked == 0) ||
            (enough == CatchUpGoal::kRecords && left.has_records && (left.counts || !new_disk));
   };
   if (is_enough()) return true;

@@ -8,8 +8,11 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tools/common/client/log_handle.h"
+#include "tools/common/settings/takeover_options.h"
+#include "tools/office/rebuild/agenda.h"
 #include "tools/office/site/invitation.h"
 #include "tools/office/switching/failover.h"
 
@@ -56,7 +59,15 @@ class ServerReplacement {
 Status CheckLogHasHeldData(const client::LogHandle& handle, const std::string& site,
                            const std::string& config_dir);
 
-enum class CatchUpGoal : uint8_t { kRecords, kAll };
+// The site that has the contents which the site of the takeover still lacks. Empty: it lacks none,
+// or no site that stays has them. A dry run counts on the office only when SPSE's agent is lost.
+std::string FindHolder(const client::LogHandle& handle, const common::TakeoverOptions& options,
+                       bool lacks_files);
+// Notes those contents at the disk that the node shares with the files, if there is one.
+void CountContentsToCome(const client::LogHandle& handle, const common::TakeoverOptions& options,
+                         std::vector<DiskFacts>* disks);
+
+enum class CatchUpGoal : uint8_t { kRecords, kMembership, kAll };
 // For a takeover by `site` after the loss of the office: waits while the primary fills that site.
 // In any other takeover it returns at once. True: files are still to come. kTimeout: nothing
 // arrives any more, and no loss is accepted.

@@ -289,6 +289,7 @@ Result<DirectoryFacts> PreflightDirectory(history::LogReader* log, const Takeove
   Result<std::vector<DiskFacts>> disks = ProbeMounts(*state, arrangement, facts.dir);
   facts.trouble = disks.status();
   if (disks.ok()) facts.disks = *std::move(disks);
+  if (!setting.holder.empty()) CountContentsToCome(setting.handle, setting.options, &facts.disks);
   for (const DiskFacts& disk : facts.disks) keeps->Add(disk.keeps);
   if (*keeps != restore::PreservedAttributes()) {
     ASSIGN_OR_RETURN(*state, InspectDirectory(files, arrangement, facts.dir, *keeps));
@@ -462,6 +463,7 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given,
                           "type here: kembarctl source leave"));
   }
   for (std::string& site : o.without) site = handle.cluster()->NameOf(site);
+  setting.holder = FindHolder(handle, o, setting.lacks_files);
   setting.local = ReadLocalAgent(o.config_dir, handle.log());
   // The service reads only the usual file.
   setting.starts_agent = installed && !o.no_start && HasSystemd() && ::geteuid() == 0;
@@ -481,7 +483,7 @@ Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& 
 
 Result<restore::PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
                                                const std::vector<Incident>& open) {
-  return restore::RequestOf(setting.handle, setting.restore_target, open, {.to_run = true});
+  return restore::RequestOf(setting.handle, setting.restore_target, open, setting.Scope());
 }
 
 Status ProbeValues(history::LogReader* log, Preflight* preflight) {

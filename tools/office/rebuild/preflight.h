@@ -32,7 +32,10 @@ struct TakeoverSetting {
   bool lacks_files = false;            // it is a new server, and they are still on their way
   common::TakeoverOptions typed = {};  // before they were completed
   restore::RestoreTarget restore_target = {};  // of --as-of
+  std::string holder = {};                     // as in RestoreScope
 
+  bool WaitsForOpen() const { return options.wait_for == "open"; }
+  restore::RestoreScope Scope() const { return {.to_run = true, .holder = holder}; }
   std::string Reason() const { return options.reason.empty() ? "takeover" : options.reason; }
   failover::Request SwitchoverTo(const std::string& site) const;
 };

@@ -301,4 +301,9 @@ std::string PageAddressIn(const std::string& dir) {
          "/";
 }
 
+std::string DataFolderIn(const std::string& dir) {
+  const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
+  return node.ok() ? node->data : "";
+}
+
 }  // namespace kembar::office

@@ -79,5 +79,7 @@ Status ChangeRecorded(const std::string& dir, const RecordedSources& recorded, b
 
 // The address of the page that the kembard.toml in `dir` sets up. Empty: none, or not known.
 std::string PageAddressIn(const std::string& dir);
+// The same for the node's data directory.
+std::string DataFolderIn(const std::string& dir);
 
 }  // namespace kembar::office

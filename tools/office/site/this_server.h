@@ -27,9 +27,9 @@ inline Status RunToEnd(const std::vector<std::string>& arguments) {
   return OutputOf({.argv = arguments}).status();
 }
 bool HasSystemd();
-inline constexpr const char* kServiceUnits[] = {"kembard",       "kembar-agent", "kembar-guard",
-                                                "kembar-notify", "kembar-drill", "kembar-readiness",
-                                                "kembar-archive"};
+inline constexpr const char* kServiceUnits[] = {
+    "kembard",      "kembar-agent",     "kembar-guard",   "kembar-notify",
+    "kembar-drill", "kembar-readiness", "kembar-archive", "kembar-fill"};
 
 // The process that runs `program` as a daemon with this configuration file. 0: there is none.
 int DaemonProcess(const std::string& program, const std::string& config);

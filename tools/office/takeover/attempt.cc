@@ -15,6 +15,7 @@
 #include "tools/office/switching/late_data.h"
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/final_report.h"
+#include "tools/office/takeover/old_files.h"
 #include "tools/office/takeover/preview_text.h"
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/warm_files.h"
@@ -106,6 +107,8 @@ Status TakeoverAttempt::Do(TakeoverAction action, TakeoverOutcome* outcome) {
 
 Status TakeoverAttempt::OpenSteps() {
   if (!steps_) {
+    if (journal_.defers && phase() < TakeoverPhase::kMoved)
+      RETURN_IF_ERROR(LeaveOldFilesToFill(setting_, journal_.dir, &preflight_.plan));
     ASSIGN_OR_RETURN(auto log, history::OpenLog(handle_));
     steps_.emplace(setting_, &preflight_, &journal_, &open_, std::move(log));
   }
@@ -135,8 +138,8 @@ Status TakeoverAttempt::DoStep(TakeoverAction action, TakeoverOutcome* outcome) 
 // ---- The old sources ----------------------------------------------------------------------------
 
 Status TakeoverAttempt::AwaitFiles() {
-  RETURN_IF_ERROR(
-      AwaitSiteCatchUp(handle_, options().to, CatchUpGoal::kAll, options().accept_loss).status());
+  const CatchUpGoal goal = journal_.defers ? CatchUpGoal::kMembership : CatchUpGoal::kAll;
+  RETURN_IF_ERROR(AwaitSiteCatchUp(handle_, options().to, goal, options().accept_loss).status());
   command_->setting.lacks_files = false;
   command_->agreed = journal_;
   return {};

@@ -67,6 +67,7 @@ class TakeoverAttempt {
   Status RefuseStaleRecoveryPoint() const;
   Status OfferToSetAside();
   Status ChooseBlockedSources();
+  Status ChooseWhatToWaitFor();
   Status DraftJournal();
   void TakeLosses();
   void TakeAccount();

@@ -9,6 +9,7 @@
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/attempt.h"
 #include "tools/office/takeover/login.h"
+#include "tools/office/takeover/old_files.h"
 #include "tools/office/takeover/preview_text.h"
 #include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/incidents.h"
@@ -75,7 +76,7 @@ Status TakeoverAttempt::MakePlanAndPreflight() {
 }
 
 Status TakeoverAttempt::RecallRecoveryPoint() {
-  ASSIGN_OR_RETURN(request_, restore::RequestAtSite(handle_, {.scope = {.to_run = true}}));
+  ASSIGN_OR_RETURN(request_, restore::RequestAtSite(handle_, {.scope = setting_.Scope()}));
   if (phase() == TakeoverPhase::kFinished) return {};
   request_.later_is_suspect = journal_.later_is_suspect || journal_.progress.at_gate;
   request_.good_files = journal_.good_files;
@@ -205,6 +206,28 @@ Status TakeoverAttempt::ChooseBlockedSources() {
   return {};
 }
 
+// Without the option and without a terminal, it waits for all files.
+Status TakeoverAttempt::ChooseWhatToWaitFor() {
+  client::Audience* const audience = handle_.audience();
+  if (!setting_.WaitsForOpen() && !(options().wait_for.empty() && audience->CanAsk())) return {};
+  ASSIGN_OR_RETURN(const std::optional<Reopening> reopening,
+                   ForecastReopening(setting_, preflight_));
+  if (!reopening) return {};
+  if (!command_->agreed) audience->Note(reopening->text);
+  if (!setting_.WaitsForOpen()) {
+    const bool opens = audience->Agrees(
+        Msg("Type {} to start SPSE before the old files are back, or press Enter to wait for all:",
+            {"open"}),
+        "open");
+    command_->setting.options.wait_for = setting_.options.wait_for = opens ? "open" : "all";
+    if (!opens) return {};
+  }
+  journal_.defers = true;
+  preflight_.facts.directory->later_files = reopening->later_files;
+  preflight_.facts.directory->later_bytes = reopening->later_bytes;
+  return CheckAgentKnowsFills();
+}
+
 Status TakeoverAttempt::DraftJournal() {
   const TakeoverFacts& facts = preflight_.facts;
   journal_.remarks = command_->of_rehearsal;
@@ -323,6 +346,7 @@ Status TakeoverAttempt::Agree() {
     RETURN_IF_ERROR(RefuseStaleRecoveryPoint());
     RETURN_IF_ERROR(OfferToSetAside());
     RETURN_IF_ERROR(ChooseBlockedSources());
+    RETURN_IF_ERROR(ChooseWhatToWaitFor());
     RETURN_IF_ERROR(DraftJournal());
   }
   preflight_.facts.waits = journal_.newest && !journal_.site_lost;

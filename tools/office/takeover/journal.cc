@@ -71,8 +71,9 @@ void ForEachOptionalField(Journal* j, const Each& each) {
   each("logins_with_password", j->logins_with_password);
   each("place", j->place);
   each("good_files", j->good_files);
-  // That of version 0.9.0 lacks this.
+  // That of version 0.9.0 lacks these.
   each("target_us", j->target_us);
+  each("defers", j->defers);
 }
 
 // A journal of version 0.4.0 has sentences, and two flags for the losses that were accepted.

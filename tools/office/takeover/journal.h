@@ -49,6 +49,7 @@ struct TakeoverJournal {
   int64_t safe_until_us = 0;
   std::string database, dir;
   bool warm_dir = false;
+  bool defers = false;         // the old files are left to a fill
   bool rebuilds = false;       // SPSE stays on this server
   std::string from;            // the site that hands over, or that is lost
   std::string former_host;     // where the old agent runs; empty: here, or not known

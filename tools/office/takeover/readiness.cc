@@ -20,6 +20,7 @@
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/login.h"
+#include "tools/office/takeover/old_files.h"
 #include "tools/office/takeover/preview_text.h"
 #include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/incidents.h"
@@ -68,7 +69,7 @@ void JudgeOtherPlace(const TakeoverSetting& setting, const Preflight& preflight,
 
 // Says how long the takeover will take, and warns of what SPSE would meet after it.
 TakeoverTime ForecastTakeover(const client::LogHandle& handle, const Preflight& preflight,
-                              TakeoverAgenda* agenda) {
+                              const std::optional<Reopening>& reopening, TakeoverAgenda* agenda) {
   if (preflight.runs_here) return {};
   for (const Msg& warning : LoginWarnings(preflight)) agenda->warnings.push_back(warning);
   const Result<DrillRecords> drill_records = ReadDrillRecords(handle);
@@ -77,6 +78,7 @@ TakeoverTime ForecastTakeover(const client::LogHandle& handle, const Preflight& 
                               {drill_records.status().what()})};
   for (const Msg& failed : WarningsOfDrills(*drill_records, preflight.facts.site))
     agenda->warnings.push_back(failed);
+  if (reopening) return {reopening->all_seconds, reopening->text, reopening->open_seconds};
   return ExpectTakeoverTime(*drill_records, preflight.facts);
 }
 
@@ -186,12 +188,13 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
   preflight.facts.may_replace |= !setting.restore_target.IsNewest();
   const bool remembers = options.remember && !HasTargetOfOthers(preflight.facts, options);
   if (remembers) RETURN_IF_ERROR(RememberOptions(setting));
+  ASSIGN_OR_RETURN(const std::optional<Reopening> reopening, ForecastReopening(setting, preflight));
   restore::Losses losses = preflight.runs_here ? preflight.plan.losses : preflight.AllLosses();
   TakeoverAgenda agenda = preflight.runs_here
                               ? TakeoverAgenda()
                               : MakeAgenda(preflight.facts, losses, restore::RestoreKind::kDryRun);
   agenda.warnings.insert(agenda.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
-  const TakeoverTime time = ForecastTakeover(handle, preflight, &agenda);
+  const TakeoverTime time = ForecastTakeover(handle, preflight, reopening, &agenda);
   std::vector<Msg> notes = preflight.plan.notes;
   if (preflight.facts.database && !preflight.runs_here) {
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
@@ -227,6 +230,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
   json["recovery"] = account ? RecoveryJson(*account) : common::Json();
   json["shortfall"] = repairs.shortfall;
   json["expected_seconds"] = common::OrNull(time.seconds);
+  json["expected_seconds_open"] = common::OrNull(time.open_seconds);
   json["seconds"] = SecondsSince(start_ns);
   TakeoverPreview preview{site,
                           agenda,

@@ -17,6 +17,7 @@
 #include "tools/office/rebuild/restored_office.h"
 #include "tools/office/site/initial_sync.h"
 #include "tools/office/site/this_server.h"
+#include "tools/office/takeover/fill.h"
 #include "tools/office/takeover/final_report.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/old_places.h"
@@ -249,6 +250,7 @@ Status TakeoverSteps::BeginFiles() {
   const restore::FilesCopy& files = preflight_->plan.files;
   const std::string& dir = journal_->dir;
   RETURN_IF_ERROR(StopAgent());
+  RETURN_IF_ERROR(StopFill(setting_, dir));
   RETURN_IF_ERROR(TakeWarmDirectory());
   ASSIGN_OR_RETURN(trust_, FindTrustedFiles(handle_, files, *journal_));
   const files::OwnershipPlan arrangement = ArrangementHere(setting_, files, dir);
@@ -458,6 +460,7 @@ Status TakeoverSteps::MoveSources() {
   }
   if (!journal_->dir.empty()) {
     RETURN_IF_ERROR(common::MarkRestoredFolder(journal_->dir, token));
+    RETURN_IF_ERROR(BeginFill(setting_, plan, journal_->dir, token));
     sources.push_back(plan.files.sources.front());
   }
   RETURN_IF_ERROR(EndIncidents());

@@ -13,6 +13,7 @@
 #include "node/service/language.h"
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/takeover/attempt.h"
+#include "tools/office/takeover/fill.h"
 
 namespace kembar::office {
 namespace {
@@ -97,7 +98,8 @@ Result<TakeoverResult> TakeOverOffice(const client::LogHandle& handle,
   TakeoverCommandState command{std::move(setting), MonoNs()};
   ASSIGN_OR_RETURN(const Fd lock, LockTakeover(command.setting.options.config_dir));
   ASSIGN_OR_RETURN(command.of_rehearsal, EndRehearsalForTakeover(command.setting));
-  return FollowCourse(&command);
+  ASSIGN_OR_RETURN(TakeoverResult result, FollowCourse(&command));
+  return EndWithFill(command.setting, std::move(result));
 }
 
 }  // namespace kembar::office

@@ -5,6 +5,7 @@
 //   attempt*     plans, asks, and fails over      journal.*   how far it has come
 //   steps*       restores, compares, configures   old_*       the old agents, and what is set aside
 //   readiness.*  the dry run                      repair_commands.*  what people type later
+//   old_files.*  which files may follow later     fill.*      brings them while SPSE runs
 //   preview_text.*, final_report.*  what people read before the question, and at the end
 //
 // tools/office/rebuild looks at this server (preflight.*, agenda.*), builds (*_builder.*) and

@@ -90,6 +90,7 @@ class Restorer {
         trusts_(rules.trusts),
         in_place_(rules.in_place),
         keeps_(rules.keeps),
+        spares_staged_(rules.spares_staged),
         scratch_(rules.scratch),
         shares_syncs_(rules.sync && !rules.scratch && documents.size() > kRunsAtOnce) {
     for (const files::PlacedDocument& placed : documents)
@@ -247,7 +248,8 @@ class Restorer {
       return {Code::kExists, Msg("a part of its path is a file, a symbolic link, or too long")};
     }
     RETURN_IF_ERROR(entered);
-    std::call_once(directories_.at(folder->path), RemoveUnfinished, folder->fd->get());
+    std::call_once(directories_.at(folder->path), RemoveUnfinished, folder->fd->get(),
+                   spares_staged_);
     ASSIGN_OR_RETURN(auto unfinished, UnfinishedFile::Make(folder->fd, &count_));
     RETURN_IF_ERROR(Fill(unfinished->fd(), document, stream, number));
     // The sync of a remote file system may not reach its server.
@@ -296,7 +298,7 @@ class Restorer {
   const TrustsFile trusts_;
   const OnFileInPlace in_place_;
   const PreservedAttributes keeps_;
-  const bool scratch_, shares_syncs_;
+  const bool spares_staged_, scratch_, shares_syncs_;
   std::atomic<uint64_t> count_ = 0;
   SharedSync sync_;  // it covers each folder that was entered
   // The directories of the documents. Each is cleaned of unfinished files before its first write.
@@ -363,15 +365,16 @@ uint64_t BytesOf(const std::vector<files::PlacedDocument>& documents) {
 // Whether the root has nothing but what leads to these documents. Then it is no directory such as
 // /tmp, which others need, too.
 bool HoldsOnly(const files::Tree& tree, const std::vector<files::PlacedDocument>& documents,
-               const files::OwnershipPlan* arrangement) {
+               const RestoreRules& rules) {
   std::set<std::string> ours = {"lost+found"};
-  if (arrangement != nullptr) {
-    for (const auto& [path, place] : arrangement->places)
-      ours.insert(path.substr(0, path.find('/')));
+  const auto add = [&ours](const std::string& path) {
+    ours.insert(path.substr(0, path.find('/')));
+  };
+  if (rules.arrangement != nullptr) {
+    for (const auto& [path, place] : rules.arrangement->places) add(path);
   }
-  for (const files::PlacedDocument& placed : documents) {
-    ours.insert(placed.document.path.substr(0, placed.document.path.find('/')));
-  }
+  for (const files::PlacedDocument& placed : documents) add(placed.document.path);
+  for (const files::PlacedDocument& placed : rules.later) add(placed.document.path);
   std::vector<std::string> names;
   const auto is_ours = [&ours](const auto& name) {
     return files::IsOwnFile(name) || ours.contains(name);
@@ -401,6 +404,8 @@ Status ArrangeDirectories(const files::Tree& tree,
     while (!path.empty() && directories.insert(path).second) path = files::ParentOf(path);
   };
   for (const files::PlacedDocument& placed : documents) add(files::ParentOf(placed.document.path));
+  for (const files::PlacedDocument& placed : rules.later)
+    add(files::ParentOf(placed.document.path));
   for (const auto& [path, place] : rules.arrangement->places) {
     if (rules.whole && place.directory) add(path);
   }
@@ -429,11 +434,13 @@ Status RenewCanary(client::Fetcher* fetcher, const files::PlacedDocument& canary
 
 }  // namespace
 
-void RemoveUnfinished(int directory) {
+void RemoveUnfinished(int directory, bool spares_staged) {
   std::vector<std::string> names;
   files::ListNames(directory, &names);
   for (const std::string& name : names) {
     if (!name.starts_with(kUnfinishedRestorePrefix)) continue;
+    if (spares_staged && (name.ends_with(kStagedSuffix) || name.ends_with(kReplacedSuffix)))
+      continue;
     const Fd file(openat(directory, name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     // Take a shared lock, because NFS gives no exclusive lock on a file that is open for reading.
     // If it fails, keep the file.
@@ -469,7 +476,7 @@ Status RestoreEach(client::Fetcher* fetcher, const std::vector<files::PlacedDocu
   const RestoreLimits limits = LimitsOfRestore(documents.size(), tree, restorer.shares_syncs());
   std::span<const files::PlacedDocument> left(documents);
   std::queue<std::future<std::vector<RestoredFile>>> in_flight;
-  Workers threads("kembar-files", std::min(kRunsAtOnce, documents.size()));
+  Workers threads("kembar-files", std::min(rules.is_remote ? 2 : kRunsAtOnce, documents.size()));
   while (!left.empty() || !in_flight.empty()) {
     std::vector<RestoredFile> files;
     uint64_t waiting = 0, bytes = 0;
@@ -507,7 +514,7 @@ Result<RestoreReport> RestoreDocuments(client::Fetcher* fetcher,
                                        const OnBytes& progress) {
   ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(dir, /*create=*/true));
   RestoreRules rules = given;
-  const bool is_ours = HoldsOnly(tree, documents, rules.arrangement);
+  const bool is_ours = HoldsOnly(tree, documents, rules);
   if (rules.arrangement != nullptr) {
     if (rules.whole && is_ours) rules.owner_takes_all = true;
     if (is_ours && rules.owner_takes_all) {

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -62,6 +63,11 @@ struct RestoreRules {
   TrustsFile trusts = {};
   OnFileInPlace in_place = {};
   PreservedAttributes keeps = {};
+  // The contents cross a slow link. Too many streams would each seem silent there.
+  bool is_remote = false;
+  bool spares_staged = false;  // as in RemoveUnfinished
+  // These files will follow. With `arrangement`, their directories are made now.
+  std::span<const files::PlacedDocument> later = {};
 };
 
 // Writes documents below `dir`, which is created if it does not exist. A file gets its name only
@@ -81,8 +87,9 @@ Status RestoreEach(client::Fetcher* fetcher, const std::vector<files::PlacedDocu
                    const files::Tree& tree, const RestoreRules& rules, const OnRestored& each);
 
 // Removes the unfinished files of a killed restore from a directory. It keeps the files of a
-// restore that is still running.
-void RemoveUnfinished(int directory);
+// restore that is still running. Those of StagedFiles have no lock, and only `spares_staged` keeps
+// them.
+void RemoveUnfinished(int directory, bool spares_staged = false);
 
 // Whether the file has the size, mode and time that a restore gives it. The content is not read.
 bool LooksRestored(const files::FileFacts& facts, const Document& document,

@@ -109,8 +109,11 @@ Status StagedFiles::MakeFolders(const std::string& path) {
     ASSIGN_OR_RETURN(const files::Owner owner, ownership_.Of(tree_, next, true));
     const auto logged = files::PlaceOf(ownership_.places, next, true);
     const uint32_t mode = logged.owner.empty() ? facts.st_mode : logged.mode;
-    if (mkdirat(parent, files::FileName(next).c_str(), 0700) != 0)
-      return SystemError(Msg("create {}", {next}));
+    if (mkdirat(parent, files::FileName(next).c_str(), 0700) != 0) {
+      const Status failed = SystemError(Msg("create {}", {next}));
+      if (tree_.OpenDirectory(next).ok()) continue;  // another program has just made it
+      return failed;
+    }
     made_.push_back(next);
     ASSIGN_OR_RETURN(const Fd made, tree_.OpenDirectory(next));
     RETURN_IF_ERROR(owner.Take(made.get()));
@@ -131,7 +134,11 @@ Status StagedFiles::Fetch(client::Fetcher* fetcher,
     RETURN_IF_ERROR(MakeFolders(path));
     const std::string name =
         kUnfinishedRestorePrefix + std::to_string(getpid()) + "-" + std::to_string(entries_.size());
-    entries_.push_back({.path = path, .staged = name + "-new", .replaced = name + "-old"});
+    entries_.push_back({.path = path,
+                        .staged = name + kStagedSuffix,
+                        .replaced = name + kReplacedSuffix,
+                        .size = placed.document.size,
+                        .sha256 = placed.document.sha256});
     renamed.emplace_back(placed).document.path =
         path.substr(0, path.rfind('/') + 1) + entries_.back().staged;
     total += placed.document.size;
@@ -167,8 +174,13 @@ Status StagedFiles::Place(bool overwrite) {
     const int at = parent.get();
     const std::string name = files::FileName(entry.path);
     entry.has_replaced = overwrite && renameat(at, name.c_str(), at, entry.replaced.c_str()) == 0;
-    RETURN_IF_ERROR(RenameIntoPlace(at, entry.staged.c_str(), name.c_str(), false)
-                        .Prepend(Msg::Plain(entry.path)));
+    const Status named = RenameIntoPlace(at, entry.staged.c_str(), name.c_str(), false);
+    if (named.code() == Code::kExists) {  // the fill of a takeover may have brought it meanwhile
+      const auto there =
+          PathOccupantOf(tree_, {.path = entry.path, .size = entry.size, .sha256 = entry.sha256});
+      if (there.ok() && *there == PathOccupant::kSame) continue;
+    }
+    RETURN_IF_ERROR(named.Prepend(Msg::Plain(entry.path)));
     entry.placed = true;
     folders[files::ParentOf(entry.path)] = entry.path;
   }

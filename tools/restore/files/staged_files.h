@@ -51,7 +51,7 @@ class StagedFiles {
                const OnBytes& progress, std::vector<files::DocumentTrouble>* missing = nullptr);
   // Leaves out all documents but those with these paths.
   void PlaceOnly(const std::set<std::string>& paths);
-  // Returns when the names are on disk. kExists: a file is there, and `overwrite` is false.
+  // Returns when the names are on disk. kExists: another file is there, and `overwrite` is false.
   Status Place(bool overwrite);
   // Ends the work, and deletes the files that were replaced.
   void Keep() { kept_ = true; }
@@ -60,6 +60,8 @@ class StagedFiles {
   struct Entry {
     std::string path;
     std::string staged, replaced;  // names in the same folder
+    uint64_t size = 0;
+    Digest sha256 = {};
     bool placed = false, has_replaced = false, left_out = false;
   };
   Status MakeFolders(const std::string& path);

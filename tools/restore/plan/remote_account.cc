@@ -51,6 +51,7 @@ RecoveryAccount AccountOfPlan(const client::LogHandle& handle, const PlanRequest
   if (!plan.database) return {.safe_until_us = plan.safe_until_us};
   const auto ask = [&]() -> Result<RecoveryAccount> {
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, SkippingDamage()));
+    if (!request.scope.holder.empty()) log->CountOnOtherSites();
     AccountScope scope{plan.index, std::max(request.last, plan.index), plan.safe_until_us,
                        ReportedCaptures(handle)};
     if (request.as_of.has_index()) scope.restored_us = plan.database->captured.boundary.time_us;

@@ -64,6 +64,11 @@ Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest r
   }
   const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
   request.safe_until_us = view.verdict.UntilAt(site->name);
+  const auto is_here = [&request](const auto& one) { return one.last_index() <= request.last; };
+  if (!request.scope.holder.empty() && std::ranges::all_of(view.sources, is_here)) {
+    request.safe_until_us =
+        std::max(request.safe_until_us, view.verdict.UntilAt(request.scope.holder));
+  }
   for (const SiteProof& one : view.verdict.sites) {
     if (one.name == site->name) request.lacks_contents = one.missing_documents > 0;
   }
@@ -101,6 +106,7 @@ Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest&
                              RestorePlan earlier) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   history::LogReader history(node, handle.log(), SkippingDamage());
+  if (!request.scope.holder.empty()) history.CountOnOtherSites();
   const auto erased = [&] { return client::ErasedRecords(handle, node); };
   ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(&history, request, std::move(earlier), erased));
   plan.files.found.node = node;

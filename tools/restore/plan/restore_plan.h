@@ -59,6 +59,8 @@ struct FilesCopy {
   mapping::DocumentsOffice office = {};  // of the first source
   std::string usual_owner = {};  // he has the most files, apart from root; empty: none is known
   std::set<std::string> staying = {};  // needed files that the log lacks, and the target has
+  std::vector<files::PlacedDocument> later = {};  // a fill brings these; they are not in `found`
+  bool is_remote = false;                         // the contents may have to cross a slow link
 };
 
 struct RestorePlan {
@@ -84,6 +86,7 @@ struct RestoreScope {
   // Lists the files of some paths, or those that a package has lost. The plan has its rows then.
   std::function<Result<DocumentSnapshot>(const RestorePlan&)> pick = {};
   bool to_run = false;  // SPSE will run on it: it needs a schema, and no attachments of imports
+  std::string holder = {};  // a site that stays, and has the contents that this one lacks
 
   bool IsPart() const { return !packages.empty() || !tables.empty() || pick; }
   bool IsOffice() const { return rows && files && !IsPart(); }

@@ -70,6 +70,7 @@ TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
        true},
       {[](TakeoverFacts* f) { f->database->sessions = 1; }, "a program uses", true},
       {[](TakeoverFacts* f) { f->directory->disks[0].free_bytes = 99; }, "the files need", true},
+      {[](TakeoverFacts* f) { f->directory->disks[0].node_bytes = 1; }, "the node's copies", false},
       {[](TakeoverFacts* f) { f->directory->missing_user = "app"; }, "no user app", true},
       {[](TakeoverFacts* f) { f->agent_lacks.emplace_back(Code::kIo, Msg("no agent")); }, "agent",
        true}};

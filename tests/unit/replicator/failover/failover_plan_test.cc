@@ -296,8 +296,10 @@ TEST(JudgeCompleteness, MissingDocumentsAreADoubtAboutDocumentsOnly) {
   EXPECT_FALSE(alone.checking);
   EXPECT_THAT(English(alone.doubts),
               ElementsAre("3 documents are missing at jambi, of tender/1, tender/2"));
-  const auto both = JudgeCompleteness("jambi", {jambi, MakeNode("tebo", kTwo)});
-  EXPECT_THAT(English(both.doubts), ElementsAre(HasSubstr("site tebo holds all documents")));
+  NodeFact tebo = MakeNode("tebo", kTwo);
+  EXPECT_TRUE(JudgeCompleteness("jambi", {jambi, tebo}).proven());  // it fetches them from there
+  tebo.documents.missing = 1;
+  EXPECT_FALSE(JudgeCompleteness("jambi", {jambi, tebo}).proven());
   // What another node lacks is no matter.
   EXPECT_TRUE(JudgeCompleteness("tebo", {jambi, MakeNode("tebo", kTwo)}).proven());
 }

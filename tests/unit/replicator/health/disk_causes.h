@@ -20,6 +20,12 @@ inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> Disk
          log.proof.sites.front().fresh = false;
          log.filling = {.documents = 40, .coming = true};
        }},
+      {Condition::kOldFilesComing,
+       [](auto* node, auto*) { node->logs.begin()->second.fill_left = FillProgress{.files = 40}; }},
+      {Condition::kOldFilesLackSpace,
+       [](NodeFacts* node, ReplicaStatus*) {
+         node->logs.begin()->second.fill_left = FillProgress{.lacks_space = true};
+       }},
       {Condition::kIndexBuilding,
        [](NodeFacts* node, ReplicaStatus*) { node->logs.begin()->second.indexed_to = 3; }},
       {Condition::kPacksUnread,
