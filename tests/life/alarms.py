@@ -45,6 +45,7 @@ CALLED_FOR = {
     "mapped table gone": alarms(lasting="mapping-mistaken"),
     "lost site": alarms("left-out one-copy solo " + SILENT, APART + "primary-changed loss-accepted loss-by-one-person"),
     "takeover": alarms(may=APART + "first-copy primary-changed writer-stopped writer-replaced sink-stopped quarantine"),
+    "fill": alarms("old-files-coming"),
     "earlier chapter": alarms(may=INCIDENT + " history-gap upload-damaged"),
 }
 # Commits that wait for both sites may stand still during these.

@@ -13,6 +13,7 @@ import sites
 from catalog import database_of
 from cluster import payload_of, wait_for
 from diary import LETTERS, RESERVED, ROW_NAME, Act, Cause, digest_of, key_of
+from filling import Filling
 from init_case import join_new_server
 from judge_repairs import shapes_in
 from libpq import Connection, Refused
@@ -55,13 +56,17 @@ class Ending:
         seen.answer = await self._take_over()
         if seen.answer and not seen.planned:
             self.diary.causes.append(Cause("lost site", Act(time.time()), due=self.lost))
+        if seen.answer and seen.answer["old_files_follow"]:
+            self.diary.causes.append(Cause("fill", Act(0), due=True))
         if seen.answer:
             await self.chapter.listener.ask("after the takeover")
-        seen.log = self._read_log()
+        seen.log = self.read_log()
         if not seen.answer:
             return
         if seen.answer["safe_until"]:
             seen.hearings.append(Hearing(seconds_of(seen.answer["safe_until"]), math.inf, math.inf, "takeover"))
+        if seen.answer["old_files_follow"]:
+            seen.fill = await Filling(self).run()
         seen.database, seen.files = await self._look()
         await self._follow(seen.answer["shortfall"])
         seen.mended_database, seen.mended_files = await self._look()
@@ -103,7 +108,7 @@ class Ending:
         options = [word for option in self.seen.options.items() for word in option if word]
         return await self._type("takeover", "--to", site, *["--without", "tebo"] * self.lost, "--config-dir",
                                 agent.folder, "--dsn", server.dsn("postgres"), "--dir", uploads, "--no-start",
-                                *options, *more)
+                                *["--wait-for", "open"] * self.world.plan.reopens, *options, *more)
 
     async def _take_over(self):
         """Returns the answer. None: Kembar refuses, and shows no way on."""
@@ -122,7 +127,7 @@ class Ending:
             for lack in plan["lacks"] if cause == "failover" else []:
                 self._note_refusal(f"{lack['what']} {lack['hint']}")
             # A log without any file cannot know SPSE's user. With a file, it must.
-            if USER and "SPSE's user with --owner" in shown.out and not self._read_log().files:
+            if USER and "SPSE's user with --owner" in shown.out and not self.read_log().files:
                 self.seen.options["--owner"] = f"{USER}:{USER}"
         if EMPTY_LOG in done.json()["remarks"]:
             self.seen.refusals.append(Refusal("first copy", EMPTY_LOG))
@@ -150,12 +155,12 @@ class Ending:
             tables = (await database_of(connection)).tables
         self.seen.last_good = {row[ROW_NAME] for table in tables.values() for row in table.rows}
 
-    def _read_log(self):
+    def read_log(self, after=0):
         done = self.world.cluster.ctl("--output", "json", "log", "read", "--at", "jambi", node="jambi")
         pathlib.Path(self.world.folder, "records.json").write_text(done.out, encoding="utf-8")
         records = [Record(one["index"], one["package"], one["item"],
                           payload_of(one).decode(errors="replace") if one["kind"] == "put" else None)
-                   for one in done.json_lines()]
+                   for one in done.json_lines() if one["index"] > after]
         return MirrorLog(records)
 
     async def _follow(self, shortfall):

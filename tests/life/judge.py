@@ -8,11 +8,12 @@ import dataclasses
 import math
 
 from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, tells_of
-from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, marks_in
+from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, folder_of_package, marks_in
 from exceptions import excuse_for, key_in
 from judge_repairs import repairs
 from outcome import Fault, seconds_of
 
+CURRENT_S = 30 * 86_400  # docs/internals/recovery.md, "The fill"
 WAIT_MAX_S = 5
 STANDSTILL_S = 10  # docs/reference/postgresql.md
 STALE_S = 90  # "Safe" needs a newer report (docs/internals/operating-rules.md)
@@ -109,9 +110,26 @@ def wrong_attributes(diary, seen):
                 yield Fault(f"{name}-differs", f"{path} has {value}, not {right[0]}", value=path)
 
 
+def wrong_fill(diary, fill):
+    """Only old files of old packages come late. The log has SPSE's work of that time, and nothing of the fill."""
+    yield from (Fault("fill-fails", text) for text in fill.said)
+    for path, changed in fill.pending.items():
+        if changed > diary.opened - CURRENT_S or folder_of_package(path) in fill.current:
+            yield Fault("needed-file-late", path)
+        if fill.log.files.get(path):
+            yield Fault("pending-file-recorded", f"{path}: {fill.log.files[path]}")
+    for path, digest in fill.written.items():
+        if fill.found[path] != digest:
+            yield Fault("fill-harms-file", path)
+        if not fill.log.ends_with(path, digest):
+            yield Fault("work-not-recorded", path)
+
+
 def each_file(diary, seen):
     if not seen.answer:
         return
+    if seen.fill:
+        yield from wrong_fill(diary, seen.fill)
     promised = math.inf if seen.planned else max(seen.moment, diary.opened)
     moment = max(seen.named_moment, diary.opened) if seen.went_back else promised
     for path in diary.files.keys() | seen.files.keys():

@@ -8,7 +8,7 @@ from catalog import Database, Found
 from diary import Act, Attributes, Cause, Column, Diary, Document, Shape, cells_of
 from exceptions import EXCEPTIONS, excuse_for
 from judge import judge, named_columns
-from outcome import Fault, Hearing, MirrorLog, Outcome, Record, Refusal, Repair, Words
+from outcome import Fault, Fill, Hearing, MirrorLog, Outcome, Record, Refusal, Repair, Words
 from planted import PLANTED
 from switched_off import OFF
 
@@ -59,6 +59,18 @@ class JudgeTest(unittest.TestCase):
     def expect(self, *kinds):
         self.seen.log = MirrorLog(self.records)
         self.assertEqual({fault.kind for fault in judge(self.diary, self.seen)[0]}, set(kinds))
+
+    def test_a_fill_brings_only_old_files_and_leaves_the_new_work_alone(self):
+        old, new = "paket/1/a.pdf", Record(9, "-", "document/new", "e" * 64)
+        right = Fill({old: -40 * 86_400}, {"2"}, {"new": new.text}, {"new": new.text}, MirrorLog([new]), [])
+        for wrong, kinds in (({}, []), ({"pending": {old: 0}}, ["needed-file-late"]),
+                             ({"current": {"1"}}, ["needed-file-late"]), ({"said": ["error"]}, ["fill-fails"]),
+                             ({"found": {"new": None}}, ["fill-harms-file"]),
+                             ({"log": MirrorLog()}, ["work-not-recorded"]),
+                             ({"log": MirrorLog([new, Record(10, "-", f"document/{old}", None)])},
+                              ["pending-file-recorded"])):
+            self.seen.fill = right._replace(**wrong)
+            self.expect(*kinds)
 
     def test_a_transaction_is_whole_or_absent(self):
         self.find(NEW_TITLE, NEW_PRICE)

@@ -27,7 +27,7 @@ class Keyboard:
             # The dice choose the time, so the command's output has no part in it.
             seconds = self.dice.uniform(0, 3 if "takeover" in words else 0.4)
             where = cluster[node].address if node else cluster.addresses
-            if await self._kill_after(seconds, [program("kembarctl"), "--node", where, *words]):
+            if await self.kill_after(seconds, [program("kembarctl"), "--node", where, *words]):
                 self.killed += 1
                 self.say(f"killed after {seconds:.2f} s: kembarctl {shlex.join(words)}")
                 await meanwhile(self.dice.uniform(0.3, 2))
@@ -49,7 +49,7 @@ class Keyboard:
             await asyncio.sleep(2)
         return done.json()
 
-    async def _kill_after(self, seconds, command):
+    async def kill_after(self, seconds, command):
         """False: it had ended by then. The operator, who has not seen that, types it again all the same."""
         with open(f"{self.world.folder}/killed.log", "ab") as log, subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,

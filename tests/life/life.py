@@ -50,6 +50,8 @@ class Life:
         plan, chapter = self.plan, self._open(self.world.tebo, self.world.jambi)
         await chapter.spse.install(chapter.dice)
         await chapter.uploads.install(chapter.dice, kb=300 if plan.first_copy else 5)
+        if plan.reopens:
+            chapter.uploads.grow_old(chapter.dice)
         self.began = chapter.diary.opened = time.time()
         chapter.diary.causes.append(Cause("first copy", Act(0, self.began)))
         if plan.new_server:

@@ -18,6 +18,10 @@ Refusal = collections.namedtuple("Refusal", "cause text")
 # `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
 # one have ended with 0. `asked`: the columns for which the operator had to give a value. `plan`: the dry run's JSON.
 Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked plan")
+# `pending`: {path: its time} for the files that came after SPSE could start. `current`: the packages that had a recent
+# file then. `written`: SPSE's {path: digest} meanwhile, None for a deletion, and `found`: the same in the
+# end. `log`: the records since the takeover. `said`: the errors of the fill.
+Fill = collections.namedtuple("Fill", "pending current written found log said")
 # `text` is None for a deletion.
 Record = collections.namedtuple("Record", "index package item text")
 
@@ -37,7 +41,9 @@ class MirrorLog:
         self.rows = collections.defaultdict(list)  # the records of rows, by package
         self.closed = set()  # the incidents that a person has closed
         self.only_names = set()  # the tables that have a record without column numbers, and no copy after it
+        self.last_index = 0
         for record in records:
+            self.last_index = record.index
             kind, _, name = record.item.partition("/")
             for mark in re.findall(r"\b[0-9a-f]{9,64}\b", record.text or ""):
                 self.first.setdefault(mark, record.index)
@@ -68,6 +74,11 @@ class MirrorLog:
         texts = {one.package: one.text for one in self.files.get(path, []) if one.index <= index}
         return next(filter(None, texts.values()), None)
 
+    def ends_with(self, path, digest):
+        """None stands for a deletion."""
+        return any(digest in one.text if digest and one.text else one.text == digest
+                   for one in self.files.get(path, [])[-1:])
+
     def lacked_files(self, package, index, held):
         """The paths that the package's rows name at `index`, and that have no file from there to `held`."""
         rows = {one.item: one.text for one in self.rows[package] if one.index <= index}
@@ -89,6 +100,7 @@ class Outcome:
     unknown: list = dataclasses.field(default_factory=list)  # the columns that its plan has called unknown
     options: dict = dataclasses.field(default_factory=dict)  # those that the operator has added
     answer: dict | None = None  # None: it has not taken over
+    fill: Fill | None = None
     database: object = None  # a catalog.Database, before any repair
     files: dict = dataclasses.field(default_factory=dict)  # {path: digest}, before any repair
     attributes: set = dataclasses.field(default_factory=set)  # ((path, digest), Attributes), also after each repair

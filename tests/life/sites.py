@@ -27,7 +27,8 @@ def server(name, folder, number):
 
 def sit_at(site):
     """The next commands are typed by the administrator of this site."""
-    os.environ.update(KEMBAR_TLS_CERT=f"{site.folder}/person-admin.pem", KEMBAR_TLS_CA=f"{site.folder}/authorities.pem")
+    _, certificate, authorities = (option.partition("=")[2] for option in site.saved())
+    os.environ.update(KEMBAR_TLS_CERT=certificate, KEMBAR_TLS_CA=authorities)
 
 
 @contextlib.contextmanager

@@ -100,6 +100,7 @@ class Plan:
     rows_copied: bool = False  # the loss waits for the first copy of the rows, however slow the machine is
     warm: bool = False
     new_server: bool = False  # Jambi does not run SPSE, but fills a new server in Tebo
+    reopens: bool = False  # the office has old files, and SPSE starts before they are back
     repair: int = 0  # after the takeover, this package is deleted, and brought back as it was at the first moment
     waiting: bool = False  # commits wait for both sites
     accepts: bool = False  # where the takeover offers both, the operator types --accept-loss, and not --as-of
@@ -202,6 +203,7 @@ def draw_circumstances(dice, plan):
     if dice.random() < 0.25:
         steps = (*more.get("steps", plan.steps), draw_step(dice, "maintain", plan.lost_at or 6))
         more["steps"] = tuple(sorted(steps, key=lambda one: one.at))
+    more["reopens"] = dice.random() < (0.2 if plan.warm else 0.6)
     return dataclasses.replace(plan, **more)
 
 
@@ -213,6 +215,6 @@ def shorter(plan):
             yield dataclasses.replace(plan, steps=plan.steps[:first] + plan.steps[first + size:])
         size //= 2
     for name in ("goes_home", "in_jambi", "at_home", "kills", "waiting", "usual_periods", "warm", "new_server",
-                 "repair", "first_copy", "batch_records", "upload_kb_per_s"):
+                 "reopens", "repair", "first_copy", "batch_records", "upload_kb_per_s"):
         if getattr(plan, name) != getattr(Plan, name):
             yield dataclasses.replace(plan, **{name: getattr(Plan, name)})

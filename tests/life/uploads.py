@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import stat
+import time
 
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Attributes, Cause, Document, digest_of
 from spse import PACKAGES
@@ -145,6 +146,20 @@ class Uploads:
     async def install(self, dice, kb):
         for where, size in (("row", 1), ("named", 10), ("folder", kb), ("folder", kb)):
             await self.upload(dice, 4, size, where, 0)
+
+    def grow_old(self, dice):
+        """All files so far get the times of past years, and so do some licences, which belong to no package."""
+        for number in range(40):
+            path, content = self.top / f"izin/{number % 3}/{number}.bin", dice.randbytes(dice.randrange(100, 60_000))
+            self._make_folder(path.parent)
+            with self._changing({os.path.relpath(path, self.top): digest_of(content)}):
+                path.write_bytes(content)
+                give_away(path)
+        digests = {path: history.newest for path, history in self.spse.diary.files.items()}
+        for path in digests:
+            then = time.time() - dice.uniform(40, 4_000) * 86_400
+            os.utime(self.top / path, (then, then))
+        self._note_attributes(digests)
 
     def take_stock(self, rows):
         """Begins the diary with a restored folder, and with the rows of the documents."""
