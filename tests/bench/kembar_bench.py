@@ -156,7 +156,9 @@ def parse():
                      rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
                      files=(100_000, "uploaded files"))
     takeover.add_argument("--file-bytes", type=int, default=8_000, help="the mean size of a file (8000)")
-    parts = ["cold", "warm", "waiting"]
+    takeover.add_argument("--link-mbit", type=float, default=0, metavar="RATE",
+                          help="measure instead a new server that is filled over a link of this rate")
+    parts = ["cold", "warm", "open", "waiting"]
     takeover.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
                           help=f"measure only these of {', '.join(parts)}")
     large = local("large-office", "the initial sync, searches, a restart, capture and takeovers of an office with "

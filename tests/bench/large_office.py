@@ -16,7 +16,8 @@ from cluster import wait_for
 from measure import memory_of
 from office_tables import ROWS_OF_PACKAGE
 from standstill import STANDSTILLS
-from takeover_speed import PEERS, Disaster, Target, bytes_read, dump, open_office
+from takeover_speed import Disaster, dump, open_office
+from takeover_target import PEERS, Target, bytes_read
 from years_office import LONGEST_S, POLL_S
 
 Row = dict[str, Any]

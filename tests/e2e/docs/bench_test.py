@@ -142,6 +142,15 @@ class Bench(ClusterTest):
         self.assertIn(cold["syncs"], range(1, 100))
 
     @unittest.skipIf(absent() or os.geteuid() != 0 or not shutil.which("rsync"), "it needs PostgreSQL, root and rsync")
+    def test_reopening(self):
+        office = ("takeover", "--rows", 20_000, "--tables", 10, "--files", 300, "--file-bytes", 60_000)
+        for how in (("--only", "open"), ("--link-mbit", 10)):
+            peers, opened, filled = self.bench(*office, *how, seconds=400)
+            self.assertLess(opened["seconds"], filled["seconds"])
+            self.assertAlmostEqual(filled["ratio"], filled["seconds"] / peers["seconds"], delta=0.02)
+        self.assertLess(peers["link_mb"], filled["link_mb"])  # the records cross the link too
+
+    @unittest.skipIf(absent() or os.geteuid() != 0 or not shutil.which("rsync"), "it needs PostgreSQL, root and rsync")
     def test_large_office(self):
         figures = self.bench("large-office", "--rows", 4000, "--tables", 10, "--seconds", 1, "--rest", 1, seconds=400)
         rows = {row["what"]: row for row in figures}
