@@ -5,9 +5,11 @@
 """Faults during the fill of a takeover. In the end the folder has what the office had and what SPSE has done since, and
 the log has no change that SPSE did not make."""
 import os
+import pty
+import subprocess
 import time
 
-from cluster import main, run, wait_for
+from cluster import main, program, run, wait_for
 from fill_case import FillCase
 from waits import wait_mirrored
 
@@ -68,6 +70,21 @@ class Faults(FillCase):
 
     def has_recorded_all(self, site):
         return self.cluster.try_ctl("compare", *site.files_to_compare()).code == 0
+
+    def test_a_person_is_offered_the_choice(self):
+        self.open_office(files=100, size=500_000)
+        new = self.replace_tebo(bytes_per_s=40_000)
+        wait_for("an estimate", lambda: (self.cluster.node_status("tebo")["documents"]["left_seconds"] or 0) > 700,
+                 120, poll_s=1)
+        keyboard, terminal = pty.openpty()
+        for end in (keyboard, terminal):
+            self.addCleanup(os.close, end)
+        os.write(keyboard, b"open\ntebo\n")
+        done = subprocess.run([program("kembarctl"), "--node", self.cluster.addresses, *self.office.words(new)],
+                              stdin=terminal, capture_output=True, text=True, check=False, timeout=240)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(" ".join(done.stderr.split()), r"With all files, SPSE can start in about \d+ min.*Type open")
+        self.assertEqual(self.contents(new).keys(), self.current)
 
     def test_a_full_disk(self):
         self.open_office(files=100, size=100_000)
