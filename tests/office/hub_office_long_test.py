@@ -14,7 +14,7 @@ from application import Application, file_sums, row_sums
 from cluster import main, say, wait_for
 from guide import Reader, install_command
 from office import DebianPostgres
-from printed import MOVE, printed
+from printed import MOVE, RUNBOOK, printed
 from redmine import DATABASE, UPLOADS, RedminePostgres, RedmineTest
 from runbook import DISASTER, commands
 from servers import Server, Terminal
@@ -104,12 +104,12 @@ class HubOfficeTest(RedmineTest):
         rights = self.tebo.shell("cat /etc/kembar/access.toml")
         self.tebo.power_off()
         self.replace_tebo(RedminePostgres())
-        self.invite, self.init, self.takeover = [line for _, _, line in commands("en", DISASTER, place=2)]
+        self.invite, self.init, _ = [line for _, _, line in commands("en", DISASTER, place=2)]
         status = self.type(self.jambi, "kembarctl status", None)
         safe = re.search(r"Data up to (.*) is safe in Jambi", status)[1]
         complete = re.search(r"What SPSE accepted after (.*) may be missing", status)[1]
         self.type(self.jambi, self.join(self.tebo, self.invite, self.init, asks=True, replaces=True))
-        shown = self.take_over(self.takeover)
+        shown = self.take_over(printed(RUNBOOK, "kembarctl takeover --to tebo --wait-for open"))
         self.assertIn(f"gets all data up to {safe}", shown)
         self.assertIn(f"check what they sent after {complete}", shown)
         self.assertEqual(self.tebo.shell("cat /etc/kembar/access.toml"), rights)
@@ -150,7 +150,7 @@ class HubOfficeTest(RedmineTest):
         self.assert_safe_now(self.tebo)
         self.application.add_issue([1_500_000])  # the takeover must wait for it
         self.application.shut_down()
-        self.assertIn("Then nothing is lost", self.take_over(self.takeover))
+        self.assertIn("Then nothing is lost", self.take_over(printed(RUNBOOK, "kembarctl takeover --to tebo")))
         self.assertEqual(*(row_sums(one, "psql", DATABASE) + file_sums(one, UPLOADS) for one in (old, self.tebo)))
         old.power_off()
         self.type(self.jambi, distrust)
