@@ -66,12 +66,17 @@ def wait_for(what, predicate, seconds=HANG_S, poll_s=POLL_S):
 # Tests run side by side, and a node that is restarted needs its port again. So a process claims blocks of ports for
 # itself. The claim is an abstract socket, which ends with the process.
 PORT_BLOCKS = range(15_000, 32_000, 50)  # below the range from which the kernel takes ports for clients
+# The logs in tests/formats name their members by ports of these blocks, and kembarctl asks whoever listens there.
+FROZEN_BLOCKS = {15_050, 15_150, 15_450, 15_550, 16_050, 16_150, 16_850, 17_350, 17_400, 17_850, 18_250, 18_400, 18_500,
+                 18_800, 19_700, 20_000, 21_200, 21_950, 22_400, 23_650, 24_600, 25_700, 27_700, 27_900, 28_000, 28_700,
+                 29_300, 29_350, 29_800, 31_250, 31_400, 31_550}
 _port_claims, _own_ports = [], []
 os.register_at_fork(after_in_child=_own_ports.clear)
 
 
 def _claim_ports():
-    for first in random.SystemRandom().sample(PORT_BLOCKS, len(PORT_BLOCKS)):
+    blocks = [first for first in PORT_BLOCKS if first not in FROZEN_BLOCKS]
+    for first in random.SystemRandom().sample(blocks, len(blocks)):
         with socket.socket(socket.AF_UNIX) as claim:
             try:
                 claim.bind(f"\0kembar-test-ports-{first}")
