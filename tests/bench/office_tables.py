@@ -23,6 +23,12 @@ class Table(NamedTuple):
     def is_member(self) -> bool:
         return self.parent is not None and (self.parent.name == "paket" or self.parent.is_member())
 
+    def package_of(self, row: int) -> int:
+        """By the column `induk`, as `sql` fills it."""
+        if self.parent is None:
+            return row
+        return self.parent.package_of(1 + (row * self.parent.rows // self.rows + row % 16) % self.parent.rows)
+
     def sql(self, with_more_indexes: bool) -> str:
         parents = self.parent.rows if self.parent else 1
         attachment = ", n::numeric(19) AS lampiran" if self.name == "dokumen" else ""

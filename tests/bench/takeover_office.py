@@ -56,9 +56,9 @@ class WholeOffice(Office):
                                for table in self.tables if table.parent and table.is_member())
 
     def _write_uploads(self, files: int) -> None:
-        """Most files are smaller than the mean, and none can be compressed. The last 2 % are new, and the others are
-        spread over the years before."""
-        now = time.time()
+        """Most files are smaller than the mean, and none can be compressed. Those of the last 2 % of the packages
+        are new, and the others are spread over the years before."""
+        now, (documents,) = time.time(), (table for table in self.tables if table.name == "dokumen")
         sizes = random.Random(files)
         with open(self.path("content.csv"), "w", encoding="ascii") as table:
             for number in range(1, files + 1):
@@ -68,7 +68,7 @@ class WholeOffice(Office):
                 os.makedirs(os.path.dirname(self.path(f"uploads/{name}")), exist_ok=True)
                 with open(self.path(f"uploads/{name}"), "wb") as file:
                     file.write(content)
-                if number <= 0.98 * files:
+                if documents.package_of(number) <= 0.98 * self.packages:
                     then = now - (60 + 3_000 * (1 - number / files)) * 86_400
                     os.utime(file.name, (then, then))
                 table.write(f"{number},{name},{len(content)},{hashlib.md5(content).hexdigest()}\n")
