@@ -52,12 +52,6 @@ def package_of(table, cells):
     return number and f"paket/{number}"
 
 
-def folder_of_package(path):
-    """The number of the package, for a file that lies in a package's folder. A file of a row may be left over."""
-    top, *rest = path.split("/")
-    return rest[0] if top == "paket" else None
-
-
 @dataclasses.dataclass
 class Act:
     """It took effect between these two times."""

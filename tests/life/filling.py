@@ -7,7 +7,7 @@ import pathlib
 import time
 
 from cluster import HANG_S, PATIENCE, Agent, program
-from diary import digest_of, folder_of_package
+from diary import digest_of
 from outcome import Fill
 from uploads import files_below, give_away
 
@@ -63,7 +63,7 @@ class Filling:
 
     async def run(self):
         first, programs = self._times(), self.world.programs
-        current = {folder_of_package(path) for path, changed in first.items() if changed > time.time() - RECENT_S}
+        recent = {path for path, changed in first.items() if changed > time.time() - RECENT_S}
         words = ["takeover", "--fill", "--config-dir", self.agent.folder]
         self.world.callback(self.agent.stop)
         self.world.start_written_agent(self.ending.place._replace(agent=self.agent))
@@ -74,7 +74,7 @@ class Filling:
         files = files_below(self.top)
         found = {path: digest_of(files[path]) if path in files else None for path in self.written}
         pending = {path: changed for path, changed in self._times().items() if path not in {*first, *self.written}}
-        fill = Fill(pending, current - {None}, dict(self.written), found, self._log(), [done.err] * (done.code != 0))
+        fill = Fill(pending, recent, dict(self.written), found, self._log(), [done.err] * (done.code != 0))
         for path in filter(found.get, found):
             self._remove(path)
         await self._await_recorded()

@@ -8,7 +8,7 @@ import dataclasses
 import math
 
 from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, tells_of
-from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, folder_of_package, marks_in
+from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, marks_in
 from exceptions import excuse_for, key_in
 from judge_repairs import repairs
 from outcome import Fault, seconds_of
@@ -110,11 +110,12 @@ def wrong_attributes(diary, seen):
                 yield Fault(f"{name}-differs", f"{path} has {value}, not {right[0]}", value=path)
 
 
-def wrong_fill(diary, fill):
+def wrong_fill(diary, fill, log):
     """Only old files of old packages come late. The log has SPSE's work of that time, and nothing of the fill."""
     yield from (Fault("fill-fails", text) for text in fill.said)
+    current = set(map(log.package_of_file, fill.recent)) - {"-"}
     for path, changed in fill.pending.items():
-        if changed > diary.opened - CURRENT_S or folder_of_package(path) in fill.current:
+        if changed > diary.opened - CURRENT_S or log.package_of_file(path) in current:
             yield Fault("needed-file-late", path)
         if fill.log.files.get(path):
             yield Fault("pending-file-recorded", f"{path}: {fill.log.files[path]}")
@@ -129,7 +130,7 @@ def each_file(diary, seen):
     if not seen.answer:
         return
     if seen.fill:
-        yield from wrong_fill(diary, seen.fill)
+        yield from wrong_fill(diary, seen.fill, seen.log)
     promised = math.inf if seen.planned else max(seen.moment, diary.opened)
     moment = max(seen.named_moment, diary.opened) if seen.went_back else promised
     for path in diary.files.keys() | seen.files.keys():

@@ -62,9 +62,13 @@ class JudgeTest(unittest.TestCase):
 
     def test_a_fill_brings_only_old_files_and_leaves_the_new_work_alone(self):
         old, new = "paket/1/a.pdf", Record(9, "-", "document/new", "e" * 64)
-        right = Fill({old: -40 * 86_400}, {"2"}, {"new": new.text}, {"new": new.text}, MirrorLog([new]), [])
+        self.records += [Record(6 + n, f"paket/{number}", f"document/paket/{number}/{name}.pdf", "f" * 64)
+                         for n, (number, name) in enumerate(((1, "a"), (1, "b"), (2, "c")))]
+        right = Fill({old: -40 * 86_400}, {"paket/2/c.pdf"}, {"new": new.text}, {"new": new.text}, MirrorLog([new]),
+                     [])
         for wrong, kinds in (({}, []), ({"pending": {old: 0}}, ["needed-file-late"]),
-                             ({"current": {"1"}}, ["needed-file-late"]), ({"said": ["error"]}, ["fill-fails"]),
+                             ({"recent": {"paket/1/b.pdf"}}, ["needed-file-late"]),
+                             ({"said": ["error"]}, ["fill-fails"]),
                              ({"found": {"new": None}}, ["fill-harms-file"]),
                              ({"log": MirrorLog()}, ["work-not-recorded"]),
                              ({"log": MirrorLog([new, Record(10, "-", f"document/{old}", None)])},

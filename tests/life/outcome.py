@@ -18,10 +18,10 @@ Refusal = collections.namedtuple("Refusal", "cause text")
 # `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
 # one have ended with 0. `asked`: the columns for which the operator had to give a value. `plan`: the dry run's JSON.
 Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked plan")
-# `pending`: {path: its time} for the files that came after SPSE could start. `current`: the packages that had a recent
-# file then. `written`: SPSE's {path: digest} meanwhile, None for a deletion, and `found`: the same in the
-# end. `log`: the records since the takeover. `said`: the errors of the fill.
-Fill = collections.namedtuple("Fill", "pending current written found log said")
+# `pending`: {path: its time} for the files that came after SPSE could start. `recent`: the paths of the new files that
+# were there. `written`: SPSE's {path: digest} meanwhile, None for a deletion, and `found`: the same in the end. `log`:
+# the records since the takeover. `said`: the errors of the fill.
+Fill = collections.namedtuple("Fill", "pending recent written found log said")
 # `text` is None for a deletion.
 Record = collections.namedtuple("Record", "index package item text")
 
@@ -73,6 +73,10 @@ class MirrorLog:
         """The text of its record; None: the log has no such file then. A file may move between packages."""
         texts = {one.package: one.text for one in self.files.get(path, []) if one.index <= index}
         return next(filter(None, texts.values()), None)
+
+    def package_of_file(self, path):
+        """The mapping decides that, and a step may have changed it. "-": none."""
+        return next((one.package for one in reversed(self.files.get(path, [])) if one.text), "-")
 
     def ends_with(self, path, digest):
         """None stands for a deletion."""
