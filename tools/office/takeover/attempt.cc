@@ -323,7 +323,8 @@ void TakeoverAttempt::FindReturnedSites() {
   const v1::LogStatus* const log = here.Log(handle_.log());
   if (!journal_.site_lost || journal_.rebuilds || log == nullptr) return;
   for (const v1::PeerStatus& peer : log->peers()) {
-    if (peer.connected() && (peer.name() == journal_.from || absent_.contains(peer.name())))
+    const bool ran_spse = peer.name() == journal_.from && !journal_.from_only_kept;
+    if (peer.connected() && (ran_spse || absent_.contains(peer.name())))
       journal_.returned.insert(peer.name());
   }
 }

@@ -245,10 +245,14 @@ Status TakeoverAttempt::DraftJournal() {
   }
   journal_.safe_until_us = preflight_.plan.safe_until_us;
   journal_.from = facts.lost.empty() ? facts.leaving : facts.lost.front();
+  journal_.from_only_kept = !facts.leaving.empty() && !lost_.empty();
   // An unfinished takeover may have made the switch on which this one builds.
   if (IsAbout(found_) && found_.progress.phase < TakeoverPhase::kMoved &&
       !IsTaken(found_, writers_)) {
-    if (!facts.switches) journal_.from = found_.from;
+    if (!facts.switches) {
+      journal_.from = found_.from;
+      journal_.from_only_kept = found_.from_only_kept;
+    }
     for (const restore::Loss& loss : found_.losses) {
       if (restore::OriginOf(loss.kind) == restore::LossOrigin::kSwitch &&
           !restore::IsCovered(loss, switch_.losses))

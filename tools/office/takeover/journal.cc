@@ -74,6 +74,7 @@ void ForEachOptionalField(Journal* j, const Each& each) {
   // That of version 0.9.0 lacks these.
   each("target_us", j->target_us);
   each("defers", j->defers);
+  each("from_only_kept", j->from_only_kept);
 }
 
 // A journal of version 0.4.0 has sentences, and two flags for the losses that were accepted.

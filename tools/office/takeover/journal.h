@@ -52,6 +52,7 @@ struct TakeoverJournal {
   bool defers = false;         // the old files are left to a fill
   bool rebuilds = false;       // SPSE stays on this server
   std::string from;            // the site that hands over, or that is lost
+  bool from_only_kept = false;  // it has kept the log after the loss, and SPSE has not run there
   std::string former_host;     // where the old agent runs; empty: here, or not known
   uint64_t stopped_index = 0;  // the last record at that time
   // For each source, the id and the run of its writer.

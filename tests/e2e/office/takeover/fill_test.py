@@ -38,7 +38,9 @@ class Fill(FillCase):
 
         fill.kill()
         self.set_link(0)
-        self.assertIn("paket/1/0.pdf", self.cluster.ctl("--yes", *self.office.words(new), seconds=120).out)
+        ended = self.cluster.ctl("--yes", *self.office.words(new), seconds=120)
+        self.assertIn("paket/1/0.pdf", ended.out)
+        self.assertNotIn("Stop SPSE in Jambi", ended.err)  # it has never run there
         wait_recovery_point(self.cluster.status, time.time(), 90, poll_s=0.5)
         self.assertEqual(self.alarms(), {})
         changed = {"paket/1/0.pdf": ["put", "put"], "paket/6/baru.pdf": ["put", "delete"]}
