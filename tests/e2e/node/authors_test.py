@@ -8,6 +8,7 @@ import runpy
 
 from authors_case import SOURCES, AuthorsCase, lines_of
 from cluster import SOURCE, main
+from printed import text_of
 
 
 class AuthorsTest(AuthorsCase):
@@ -55,10 +56,9 @@ class AuthorsTest(AuthorsCase):
             self.assertEqual(counted, set(authors.split()), item)
 
     def test_each_promise_of_the_manual_names_its_tests(self):
-        with open(os.path.join(SOURCE, "docs", "auditor", "security.md"), encoding="utf-8") as file:
-            sections = dict(part.split("\n", 1) for part in file.read().split("\n## "))
-        tests = sections["The tests of these promises"]
-        for who in re.findall(r"^\| (.*?) \|", sections["What is protected, and against whom"], re.M)[2:]:
+        tests = text_of("docs/internals/testing.md#The tests of the security promises")
+        promises = text_of("docs/auditor/security.md#What is protected, and against whom")
+        for who in re.findall(r"^\| (.*?) \|", promises, re.M)[2:]:
             self.assertIn(f"| {who} |", tests)
         for path in re.findall(r"`(.*?\.\w+)`", tests.split("\n\n")[1]):
             self.assertTrue(os.path.exists(os.path.join(SOURCE, "tests", path)), path)
