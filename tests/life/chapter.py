@@ -13,10 +13,13 @@ from judge import wrong_at_rest
 from libpq import Refused
 from listener import Listener
 from maintenance import Maintenance
+from mending import Mending
 from migrations import Migrations
+from mistakes import Mistakes
 from outcome import Outcome
 from room import Room
 from spse import NothingToDo, Spse, until
+from steps import CHANGES, MENDING, MISTAKES
 from trouble import Trouble
 from uploads import Uploads
 from world import DATABASE
@@ -33,8 +36,9 @@ class Chapter:
         self.listener = Listener(self.world.cluster, other.site, self.diary, self.seen, self.say)
         self.trouble = Trouble(self.world, self.spse, self.seen)
         self.room = Room(self.world, self.trouble, self.uploads, self.keyboard)
+        self.mending = Mending(self)
         self._actors = (self.spse, self.uploads, Migrations(self.spse), Maintenance(self.spse, here.server),
-                        self.trouble, self.room)
+                        self.trouble, self.room, Mistakes(self.spse, self.uploads), self.mending)
         self._group, self._tasks = None, []
 
     @contextlib.asynccontextmanager
@@ -73,6 +77,15 @@ class Chapter:
             await asyncio.wait_for(asyncio.gather(*taken, *steady), 3 * HANG_S * PATIENCE)
         else:
             await asyncio.sleep(seconds)
+
+    async def err_and_mend(self, steps):
+        """Takes the steps one by one. The log has all earlier work before each mistake, migration and repair."""
+        for step in steps:
+            if step.kind in (*MISTAKES, *CHANGES, "mend"):
+                await self.await_moment()
+                await self.mending.note_rest()
+            await (self._take(step) if step.kind in MISTAKES | MENDING else self.work([step]))
+        await self.await_moment()
 
     async def work_steadily(self, enough):
         while True:

@@ -21,6 +21,8 @@ Commit = collections.namedtuple("Commit", "act xid schema tables")
 Document = collections.namedtuple("Document", "path digest mark row package")
 # What a file or a folder has beside its content. A folder's time is None.
 Attributes = collections.namedtuple("Attributes", "owner mode time")
+# `before` and `after` are the places in Diary.commits of the commit before its first one, and of its last one.
+Mistake = collections.namedtuple("Mistake", "kind begun before after")
 # Each table has this column, which tells its rows apart and never changes.
 ROW_NAME = "nomor"
 # The table whose rows have a document, with the columns for a path and for a content.
@@ -110,6 +112,7 @@ class Diary:
         self.on_postgres_10 = False
         self.letter = 0  # the last number of LETTERS
         self.causes = []
+        self.mistakes = []
         self.done = 0.0  # when the last step or transaction has ended
         self.waits = []  # (seconds, statement) for each statement that has waited for a lock of Kembar
         self.logins = []  # how many seconds each has taken during maintenance

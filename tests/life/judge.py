@@ -10,6 +10,7 @@ import math
 from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, tells_of
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, marks_in
 from exceptions import excuse_for, key_in
+from judge_mistakes import mistakes
 from judge_repairs import repairs
 from outcome import Fault, seconds_of
 
@@ -308,7 +309,7 @@ def peace(diary, seen):
 
 
 RULES = {"one commit": one_commit, "each file": each_file, "true losses": true_losses, "true words": true_words,
-         "repairs": repairs, "peace": peace}
+         "repairs": repairs, "mistakes": mistakes, "peace": peace}
 
 
 def judge(diary, seen):

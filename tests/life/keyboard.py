@@ -20,10 +20,10 @@ class Keyboard:
         self.dice = random.Random(world.plan.seed)
         self.killed = 0
 
-    async def type(self, *words, node=None, meanwhile=asyncio.sleep):
+    async def type(self, *words, node=None, meanwhile=asyncio.sleep, may_kill=True):
         """`node`: it asks only this one. `meanwhile(seconds)` is what happens between a kill and the next attempt."""
         cluster, words = self.world.cluster, ["--yes", "--output", "json", *map(str, words)]
-        if self.world.plan.kills and "--dry-run" not in words:
+        if self.world.plan.kills and may_kill and "--dry-run" not in words:
             # The dice choose the time, so the command's output has no part in it.
             seconds = self.dice.uniform(0, 3 if "takeover" in words else 0.4)
             where = cluster[node].address if node else cluster.addresses

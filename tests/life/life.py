@@ -60,6 +60,8 @@ class Life:
         async with chapter.running():
             if not plan.first_copy:
                 await chapter.await_moment()
+            if plan.mistakes:
+                await chapter.err_and_mend(plan.mistakes)
             if plan.waiting:
                 await chapter.trouble.let_commits_wait()
             await chapter.work(plan.steps, plan.lost_at)

@@ -18,6 +18,13 @@ Refusal = collections.namedtuple("Refusal", "cause text")
 # `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
 # one have ended with 0. `asked`: the columns for which the operator had to give a value. `plan`: the dry run's JSON.
 Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked plan")
+# One run of a command in the running office: its exit code, its JSON, its errors, and the data after it.
+Run = collections.namedtuple("Run", "code answer said database files")
+# A repair or an undo of a diary.Mistake, at this `time`, after the commit with this place in the diary. `subject`: the
+# package, or the table's identity. `option`: --overwrite, --keep-newer or None. `given`: {column: the value of --set}.
+# `tried` is the dry Run, and `done` the real one.
+Attempt = collections.namedtuple("Attempt",
+                                 "mistake commit time typed command subject option has_as_of given tried done")
 # `pending`: {path: its time} for the files that came after SPSE could start. `recent`: the paths of the new files that
 # were there. `written`: SPSE's {path: digest} meanwhile, None for a deletion, and `found`: the same in the end. `log`:
 # the records since the takeover. `said`: the errors of the fill.
@@ -98,6 +105,7 @@ class Outcome:
     log: MirrorLog = dataclasses.field(default_factory=MirrorLog)
     stalled: bool = False  # the moment has not passed the last step, although the office had time for that
     ended: list = dataclasses.field(default_factory=list)  # the last words of programs that ended by themselves
+    attempts: list = dataclasses.field(default_factory=list)
     # The takeover.
     planned: bool = False  # both sites have lived, so nothing may be lost
     refusals: list = dataclasses.field(default_factory=list)

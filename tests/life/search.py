@@ -40,12 +40,17 @@ def kinds_of(result):
     return collections.Counter(map(kind_of, result.faults))
 
 
+def ending_of(attempt):
+    words = ["a refused" if attempt.done.code else "a", attempt.command, attempt.option, attempt.given and "--set"]
+    return " ".join(filter(None, words))
+
+
 def endings_of(life):
     outcomes = [chapter.seen for chapter in life.chapters]
     named = any(seen.answer["shortfall"][key] for seen in outcomes if seen.answer for key in ("spoiled", "incomplete"))
     return (sorted({f"a refusal ({refusal.cause})" for seen in outcomes for refusal in seen.refusals})
             + ["a named loss"] * named + ["a killed command"] * bool(life.keyboard.killed)
-            + ["a second disaster"] * (len(outcomes) == 3))
+            + ["a second disaster"] * (len(outcomes) == 3) + sorted(set(map(ending_of, outcomes[0].attempts))))
 
 
 class Search(contextlib.ExitStack):
@@ -115,7 +120,7 @@ class Search(contextlib.ExitStack):
         kind, plans = kind_of(result.faults[0]), steps.shorter(result.plan)
         while some := list(itertools.islice(plans, self.jobs)):
             if failed := [one for one in self.results(some) if kind in kinds_of(one)]:
-                result = min(failed, key=lambda one: len(one.plan.steps))
+                result = min(failed, key=lambda one: len(one.plan.steps + one.plan.mistakes))
                 plans = steps.shorter(result.plan)
         return result
 
@@ -166,6 +171,7 @@ def read_options():
     parser = argparse.ArgumentParser(prog="tests/life/run.sh", description="Tests the programs in KEMBAR_BIN.")
     parser.add_argument("--seeds", type=positive, default=1, metavar="N", help="how many lives to draw")
     parser.add_argument("--base", type=int, default=1, metavar="B", help="the first seed")
+    parser.add_argument("--mistakes", action="store_true", help="draw lives that have only mistakes and their repairs")
     parser.add_argument("--postgres", default="", metavar="VERSION", help="the office's PostgreSQL, such as 10.6")
     parser.add_argument("--replay", nargs="+", type=argparse.FileType(), metavar="FILE",
                         help="live the plans in these files, and draw none")
@@ -188,8 +194,9 @@ def read_options():
 
 def main():
     options = read_options()
+    draw = steps.draw_mistakes if options.mistakes else steps.draw
     plans = ([steps.Plan.from_json(file.read()) for file in options.replay] if options.replay else
-             [switch_off(steps.draw(options.base + n, options.postgres)) for n in range(options.seeds)])
+             [switch_off(draw(options.base + n, options.postgres)) for n in range(options.seeds)])
     if options.planted is not None:
         plans = [PLANTED[name].plan for name in options.planted or PLANTED]
     # Debian's pg_dump in PATH is a script that costs more than the dump.

@@ -107,7 +107,7 @@ class Transaction:
         for _ in range(count):
             row = {ROW_NAME: self.spse.mark(), **{one.name: self.value(one) for one in free_columns(self.shape)}}
             if is_member(self.shape):
-                row["paket_id"] = self.dice.randint(1, PACKAGES)
+                row["paket_id"] = self.dice.choice(self.spse.packages())
             rows.append({**row, **given})
         if rows:
             values = ", ".join(f"({', '.join(map(str, row.values()))})" for row in rows)
@@ -145,6 +145,11 @@ class Spse:
 
     def content(self, dice, size):
         return (self.mark().encode() + b" " + base64.b64encode(dice.randbytes(size * 3 // 4))).strip()
+
+    def packages(self):
+        """Those of the first ones that no mistake has deleted. Before the first commit, these are all."""
+        living = {int(row.newest["id", 0]) for row in self.diary.rows["paket"].values() if row.newest}
+        return [number for number in range(1, PACKAGES + 1) if number in living or not living]
 
     def pick(self, number, lasting=True):
         tables = [table for table, shape in self.diary.tables.items()
@@ -203,6 +208,11 @@ class Spse:
                 self.diary.causes.append(Cause("many rows deleted", act))
             if is_member(was) and was.name not in {one.name for one in now.values()}:
                 self.diary.causes.append(Cause("mapped table gone", act, was.name))
+
+    def note_foreign_commit(self, act):
+        """For a command of Kembar that may have written rows. Their histories have the new versions already."""
+        self.diary.add_commit(act, None, *self._catalog)
+        self._note_causes(act)
 
     async def note_storage(self, connection):
         """For a step that has given tables new files outside a transaction."""

@@ -65,8 +65,28 @@ TROUBLE = {
 }
 KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE, "spoil_warm": dict(how=("crash", "row", "file")),
          "maintain": dict(how=("VACUUM FULL", "VACUUM FULL", "REINDEX TABLE"))}
+# These come before all other steps, in rounds: a mistake, later work, and a repair. A table's number is its place among
+# paket, penawaran, rekanan, riwayat and dokumen.
+MISTAKES = {
+    "wrong_update": dict(table=(0, 1, 1, 2, 4), column=PICK, rows=(3, 10, 30), how=("value", "value", "package")),
+    "wrong_delete": dict(table=(1, 2, 4, 4), rows=(3, 10)),
+    "reload_table": dict(table=(1, 1, 2), refill=("old rows", "old keys", "new keys"), transactions=(1, 2)),
+    "delete_package": dict(),
+}
+MENDING = {
+    "meet_mistake": dict(how=("same value", "other value", "deletion", "key", "path", "path")),
+    "mend": dict(by=("undo", "undo", "package", "package", "table"), then=("--overwrite", "--keep-newer"),
+                 as_of=(True, False)),
+}
+# The model of repairs knows a row by its table's name and its id, so no step between a mistake and its repair changes
+# these. Nor does one hide a write from the agent.
+LATER_WORK = {"write": dict(how=("insert", "update", "delete", "mixed")), "upload": dict(kb=(1, 30)),
+              "replace": dict(how=("in place", "by rename")), "move": {}, "convert": {}, "delete": {},
+              "row_to_file": {}, "file_to_row": {}}
+LATER_CHANGES = ("add_column", "add_column", "drop_column", "rename_column", "retype_column", "retype_column",
+                 "rebuild_table", "vacuum_full")
 BREAK_THE_STREAM = {"lose_slot", "reset_wal", "reload_dump"}
-LISTS_OF_STEPS = ("steps", "in_jambi", "at_home")
+LISTS_OF_STEPS = ("mistakes", "steps", "in_jambi", "at_home")
 # Kinds with many forms are drawn more often.
 WEIGHTS = dict(upload=2, move=3, add_column=2, rename_column=3, retype_column=2, move_data=2, kill=2)
 # Each sort of day: how many kinds it may have of FILES, of CHANGES and of TROUBLE, and what is going on from its start.
@@ -95,6 +115,7 @@ class Step:
 @dataclasses.dataclass(frozen=True)
 class Plan:
     steps: tuple
+    mistakes: tuple = ()  # these steps come first, one by one; `at` is the pause before each
     lost_at: float | None = None  # None: the site is lost when all steps have ended, and the office has come to rest
     first_copy: bool = False  # the steps begin together with the agent, and not when a moment has been stated
     rows_copied: bool = False  # the loss waits for the first copy of the rows, however slow the machine is
@@ -121,8 +142,9 @@ class Plan:
     def __str__(self):
         settings = [f"{key}={value!r}" for key, value in self._settings().items() if key not in ("lost_at", "name")]
         end = "at rest" if self.lost_at is None else f"{self.lost_at:5.1f} s"
+        mistakes = [*self.mistakes, "at rest  the other steps begin"] * bool(self.mistakes)
         later = [*self.in_jambi, "at rest  SPSE goes home", *self.at_home] * self.goes_home
-        return "\n".join(map(str, [" ".join(settings), *self.steps, f"{end}  the site is lost", *later]))
+        return "\n".join(map(str, [" ".join(settings), *mistakes, *self.steps, f"{end}  the site is lost", *later]))
 
     def _settings(self):
         return {key: value for key, value in vars(self).items()
@@ -131,7 +153,7 @@ class Plan:
     def to_json(self):
         """With one line for each step."""
         lists = {name: ",".join("\n  " + json.dumps(vars(step)) for step in getattr(self, name))
-                 for name in LISTS_OF_STEPS[:3 if self.goes_home else 1]}
+                 for name in LISTS_OF_STEPS if name == "steps" or getattr(self, name)}
         return json.dumps(self._settings())[:-1] + "".join(f', "{key}": [{one}]' for key, one in lists.items()) + "}\n"
 
     @staticmethod
@@ -157,7 +179,8 @@ def draw_kinds(dice, counts):
 
 
 def draw_step(dice, kind, latest, **narrowed):
-    arguments = {name: dice.choice(narrowed.get(name, values)) for name, values in KINDS[kind].items()}
+    forms = (KINDS | MISTAKES | MENDING)[kind]
+    arguments = {name: dice.choice(narrowed.get(name, values)) for name, values in forms.items()}
     return Step(round(dice.uniform(0, latest), 1), kind, arguments, dice.randrange(1 << 30))
 
 
@@ -182,7 +205,31 @@ def draw(seed, postgres=""):
                 schema_check_s=dice.choice((2, 5) if rests or first_copy else (2, 2, 5, 60)),
                 batch_records=dice.choice((4096, 4096, 8)), upload_kb_per_s=dice.choice((0, 0, 300)),
                 rows_copied=first_copy and dice.random() < 0.5, postgres=postgres, seed=seed, name=str(seed))
-    return draw_circumstances(dice, plan)
+    plan = draw_circumstances(dice, plan)
+    # Each round waits for several moments. And the repair after the takeover goes back to the first moment.
+    if plan.first_copy or plan.usual_periods or plan.schema_check_s > 5 or plan.repair:
+        return plan
+    return dataclasses.replace(plan, mistakes=draw_round(dice))
+
+
+def draw_round(dice):
+    """A mistake, later work that mostly concerns the same table, and a repair."""
+    mistake = draw_step(dice, dice.choice(list(MISTAKES)), 0)
+    tables = [mistake.arguments["table"]] if "table" in mistake.arguments else [0, 1, 4]
+    work = [draw_step(dice, "meet_mistake", 0.5) for _ in range(dice.choice((0, 1, 2, 3)))]
+    for kind in dice.sample(["write", "write", *LATER_WORK], dice.choice((0, 1, 2, 3))):
+        work.append(draw_step(dice, kind, 0.5, table=tables, seconds=[0], **LATER_WORK[kind]))
+    for kind in dice.choices(LATER_CHANGES, k=dice.choice((0, 0, 1, 1, 2))):
+        work.append(draw_step(dice, kind, 0.5, table=tables, seconds=[0]))
+    dice.shuffle(work)
+    return (mistake, *work, draw_step(dice, "mend", 0))
+
+
+def draw_mistakes(seed, postgres=""):
+    """A life that has only rounds of mistakes, and then loses the site."""
+    dice = random.Random(f"mistakes {seed}")
+    return Plan(steps=(), mistakes=tuple(step for _ in range(4) for step in draw_round(dice)),
+                batch_records=dice.choice((4096, 4096, 8)), postgres=postgres, seed=seed, name=f"mistakes-{seed}")
 
 
 def draw_circumstances(dice, plan):
@@ -209,11 +256,13 @@ def draw_circumstances(dice, plan):
 
 def shorter(plan):
     """Plans that lack a part of this one. Those that lack most come first."""
-    size = len(plan.steps)
-    while size:
-        for first in range(0, len(plan.steps), size):
-            yield dataclasses.replace(plan, steps=plan.steps[:first] + plan.steps[first + size:])
-        size //= 2
+    for name in ("steps", "mistakes"):
+        steps = getattr(plan, name)
+        size = len(steps)
+        while size:
+            for first in range(0, len(steps), size):
+                yield dataclasses.replace(plan, **{name: steps[:first] + steps[first + size:]})
+            size //= 2
     for name in ("goes_home", "in_jambi", "at_home", "kills", "waiting", "usual_periods", "warm", "new_server",
                  "reopens", "repair", "first_copy", "batch_records", "upload_kb_per_s"):
         if getattr(plan, name) != getattr(Plan, name):

@@ -8,8 +8,7 @@ import shutil
 import stat
 import time
 
-from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Attributes, Cause, Document, digest_of
-from spse import PACKAGES
+from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Act, Attributes, Cause, Document, digest_of
 
 USER = "daemon" if os.geteuid() == 0 else None  # the application's user, if that is not our own
 MODES = (0o600, 0o640, 0o644, 0o660)
@@ -161,22 +160,57 @@ class Uploads:
             os.utime(self.top / path, (then, then))
         self._note_attributes(digests)
 
-    def take_stock(self, rows):
-        """Begins the diary with a restored folder, and with the rows of the documents."""
-        files = files_below(self.top)
+    def _documents_in(self, files, rows):
+        """Those in {path: content}, and in the rows of the documents. It notes their contents."""
         found = [(row[PATH], files.get(row[PATH]) or row[CONTENT].encode(), row[ROW_NAME], row["paket_id"])
-                 for row in rows if row[PATH] or row[CONTENT]]
+                 for row in rows if row[PATH] in files or row[CONTENT]]
         found += [(path, content, None, path.split("/")[1]) for path, content in files.items()
                   if path.startswith("paket/") and path.endswith(".pdf")]
-        notes = {self.documents[self.spse.name("document")]:
-                 Document(path, digest_of(content), content.split()[0].decode(), row, int(package))
-                 for path, content, row, package in found}
-        with self.spse.accepting(notes), self._changing({path: digest_of(one) for path, one in files.items()}):
-            self._contents = {digest_of(content): content for _, content, _, _ in found}
+        self._contents.update({digest_of(content): content for _, content, _, _ in found})
+        return [Document(path, digest_of(content), content.split()[0].decode(), row, int(package))
+                for path, content, row, package in found]
+
+    def take_stock(self, rows):
+        """Begins the diary with a restored folder, and with the rows of the documents."""
+        files, now = files_below(self.top), time.time()
+        with self._changing({path: digest_of(one) for path, one in files.items()}):
+            for document in self._documents_in(files, rows):
+                self.documents[self.spse.name("document")].add(Act(now, now), document)
 
     async def bid(self, dice):
         """A small upload of the steady work. No step takes it, because the steps are after their own files."""
         self._taken.update(await self.upload(dice, 1, 1, "named", 0))
+
+    async def upload_at(self, dice, path, package):
+        """A new document with a row takes a path that is free."""
+        new = self._renewed(dice, Document(path, None, None, self.spse.mark(), package), 1000)
+        await self._write(new)
+        await self._store(dice, self.documents[self.spse.name("document")], new)
+
+    def drop(self, fits):
+        """Removes the files of these documents, whose rows have just been deleted."""
+        for history in self.documents.values():
+            if (old := history.newest) and fits(old):
+                # The document has ended with the commit, if it had a row.
+                history.add(self.spse.diary.commits[-1].act if old.row else Act(time.time(), time.time()), None)
+                if old.path:
+                    self.remove(old.path)
+
+    def note_restored(self, act, rows):
+        """Takes over what a command of Kembar has written. A file that it brings back must have attributes that the
+        diary knows already, so these are not noted."""
+        files, contents = self.spse.diary.files, files_below(self.top)
+        for path in sorted(contents.keys() | files.keys()):
+            if (digest := digest_of(contents[path]) if path in contents else None) != files[path].newest:
+                files[path].add(act, digest)
+        # A document is known by its row, or else by its path.
+        found = {one.row or one.path: one for one in self._documents_in(contents, rows)}
+        for history in self.documents.values():
+            if old := history.newest:
+                if (new := found.pop(old.row or old.path, None)) != old:
+                    history.add(act, new)
+        for new in found.values():
+            self.documents[self.spse.name("document")].add(act, new)
 
     def write_dump(self, dice, copy):
         """A file that is no document. Returns its path."""
@@ -190,7 +224,7 @@ class Uploads:
     # -- steps
 
     async def upload(self, dice, files, kb, where, seconds):
-        folder, package = self.spse.name("masuk"), dice.randint(1, PACKAGES)
+        folder, package = self.spse.name("masuk"), dice.choice(self.spse.packages())
         with self._holding([self.documents[self.spse.name("document")] for _ in range(files)]) as histories:
             for history in histories:
                 row = None if where == "folder" else self.spse.mark()
