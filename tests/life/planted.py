@@ -12,7 +12,7 @@ from world import DATABASE
 # `caught_by`: the rule and the kind of fault. `outside`: the exception that comes closest to excusing it.
 Planted = collections.namedtuple("Planted", "command caught_by outside plan spoil")
 PLANTED = {}
-BIDS, VENDORS, HISTORY = 1, 2, 3  # as a step names these tables
+BIDS, VENDORS, HISTORY, PAPERS = 1, 2, 3, 4  # as a step names these tables
 
 
 def step(at, kind, **arguments):
@@ -33,6 +33,25 @@ class Call:
 
     def sql(self, text):
         return self.world.there.admin.sql(DATABASE, f"SET session_replication_role = replica; {text}")
+
+    def office_sql(self, text):
+        return self.world.office.admin.sql(DATABASE, f"SET session_replication_role = replica; {text}")
+
+    def before_mistake(self, table):
+        """The rows of that time, by their ids, each as {column: value}."""
+        state = self.diary.commits[self.diary.mistakes[-1].before].tables[table]
+        return {cells["id", 0]: {one.name: cells[key_of(one)] for one in state.columns}
+                for cells in state.rows.values()}
+
+    def bring_back(self, table, key):
+        row = json.dumps(self.before_mistake(table)[key])
+        self.office_sql(f"DELETE FROM {table} WHERE id = {key};"
+                        f"INSERT INTO {table} SELECT * FROM json_populate_record(NULL::{table}, '{row}')")
+
+    def missing_keys(self, table):
+        """The ids that the table lacked when the command began."""
+        now = {cells["id", 0] for cells in self.diary.commits[-1].tables[table].rows.values()}
+        return sorted(self.before_mistake(table).keys() - now)
 
     def last_commits(self):
         """The commit before the last restored transaction of several tables, and these tables."""
@@ -275,3 +294,48 @@ def repair_empties_an_old_column(call):
          outside="taken key", repair=3)
 def repair_replaces_an_unnamed_row(call):
     call.sql("UPDATE penawaran SET harga = 1 WHERE id = (SELECT min(id) FROM penawaran WHERE paket_id <> 3)")
+
+
+def mended(*steps, by):
+    """The settings of a life with one mistake, whose repair is the last step."""
+    return dict(mistakes=(*steps, step(0, "mend", by=by, then="--keep-newer", as_of=True)), lost_at=1)
+
+
+LOST_BIDS = step(0, "wrong_delete", table=BIDS, rows=10)
+LOST_PACKAGE = step(0, "delete_package")
+
+
+@planted("change undo", "mistakes: row-not-back", **mended(LOST_BIDS, by="undo"))
+def undo_forgets_a_row(call):
+    call.office_sql(f"DELETE FROM penawaran WHERE id = {call.missing_keys('penawaran')[0]}")
+
+
+@planted("change undo", "mistakes: later-work-lost",
+         **mended(step(0, "wrong_update", table=VENDORS, column=0, rows=3, how="value"),
+                  step(0, "meet_mistake", how="same value"), by="undo"))
+def undo_overwrites_later_work(call):
+    call.bring_back("rekanan", call.answer["staying"][0]["key"])
+
+
+@planted("change undo", "mistakes: file-of-another",
+         **mended(step(0, "wrong_delete", table=PAPERS, rows=10), step(0, "meet_mistake", how="path"), by="undo"))
+def undo_gives_a_row_the_file_of_another(call):
+    call.bring_back("dokumen", call.answer["held_back"][0]["key"])
+
+
+@planted("restore package", "mistakes: file-not-back", **mended(LOST_PACKAGE, by="package"))
+def restore_forgets_a_file(call):
+    os.remove(f"{call.world.uploads}/{call.answer['documents'][0]['path']}")
+
+
+@planted("restore package", "mistakes: other-row-changed", **mended(LOST_PACKAGE, by="package"))
+def restore_changes_another_package(call):
+    other = f"SELECT min(id) FROM penawaran WHERE 'paket/' || paket_id <> '{call.answer['package']}'"
+    call.office_sql(f"UPDATE penawaran SET harga = 1 WHERE id = ({other})")
+
+
+@planted("restore postgres", "mistakes: written-despite-refusal",
+         **mended(LOST_BIDS, step(0, "meet_mistake", how="key"), by="table"))
+def restore_writes_despite_a_conflict(call):
+    if call.done.code != 0:
+        call.bring_back("penawaran", call.missing_keys("penawaran")[0])
