@@ -35,6 +35,11 @@ void PauseFill() {
   client::Backoff(kPause, kPause).Wait(client::Deadline::Never());
 }
 
+Status NoFolderOfFill(const std::string& dir) {
+  return {Code::kPrecondition, Msg("{} is not the folder of the open fill any more", {dir}),
+          Msg("kembarctl status")};
+}
+
 class Filler {
  public:
   // `handle` reads at the site of the fill. The caller holds the lock.
@@ -83,8 +88,7 @@ class Filler {
     if (items.OpenFill() != nullptr && items.fill->mark == fill().mark &&
         now.id() == folder_->tree.id() && files::ReadTakeoverMark(now) == fill().mark)
       return {};
-    return {Code::kPrecondition, Msg("{} is not the folder of the open fill any more", {dir_}),
-            Msg("kembarctl status")};
+    return NoFolderOfFill(dir_);
   }
 
   Status Pass(bool is_whole) {
@@ -296,11 +300,7 @@ Result<TakeoverResult> RunFill(const client::LogHandle& given,
     const std::string& dir = agent.documents->options.dir;
     // At boot the folder may not be mounted yet. After an error, the service tries again.
     ASSIGN_OR_RETURN(const auto folder, FindFill(handle, dir));
-    if (!folder) {
-      return Status(Code::kPrecondition,
-                    Msg("{} is not the folder of the open fill any more", {dir}),
-                    Msg("kembarctl status"));
-    }
+    if (!folder) return NoFolderOfFill(dir);
     ASSIGN_OR_RETURN(text, FillFolder(handle, dir, *folder, options.accept_loss));
   }
   return TakeoverResult{{{"old_files_follow", false}}, text};
