@@ -3,24 +3,8 @@
 
 Who mends one deletes its entry, and moves its plan to found/.
 """
-import dataclasses
 
-
-def undo_doubles_moved_files(plan):
-    """The undo of a deleted package also brings its files back to the paths from which they were moved shortly before.
-    So such a package is restored instead."""
-    steps, moved, doubles = [], False, False
-    for step in plan.mistakes:
-        moved |= step.kind == "move"
-        doubles |= moved and step.kind == "delete_package"
-        if step.kind == "mend" and doubles and step.arguments["by"] == "undo":
-            step = dataclasses.replace(step, arguments=step.arguments | {"by": "package"})
-        doubles &= step.kind != "mend"
-        steps.append(step)
-    return dataclasses.replace(plan, mistakes=tuple(steps))
-
-
-OFF = {"undo_doubles_moved_files": undo_doubles_moved_files}
+OFF = {}
 
 
 def switch_off(plan):

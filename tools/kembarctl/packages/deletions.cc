@@ -14,15 +14,15 @@
 
 namespace kembar::ctl {
 
-namespace {
-
-std::string NamesOfDeleted(const std::vector<std::string>& items) {
+std::string NamesOfItems(const std::vector<std::string>& items) {
   constexpr size_t kNamed = 3;
   std::string names =
       sql::CommaList(std::span(items).first(std::min(kNamed, items.size())), restore::ShownItem);
   if (items.size() <= kNamed) return names;
   return Say("{} and {} {other|others}", {names, CountMsg(items.size() - kNamed)});
 }
+
+namespace {
 
 std::string SharedChangeLine(const SharedUndo& undo) {
   return SayLine(
@@ -132,7 +132,7 @@ common::Json ShownDeletion::Json() const {
 std::string ShownDeletion::Headline() const {
   if (whole) return SayLine("This package was deleted at {time:time}.", time_us);
   return SayLine("A part of this package was deleted at {time:time}: {names}.", time_us,
-                 NamesOfDeleted(items));
+                 NamesOfItems(items));
 }
 
 std::string ShownDeletion::Advice() const {
@@ -161,7 +161,7 @@ std::string ShownDeletion::UnseenText() const {
     text += SayLine(
         "At {time:time}, the agent found that a part of this package was deleted: {names}. If "
         "that was a mistake, type:",
-        one.time_us, NamesOfDeleted(one.items));
+        one.time_us, NamesOfItems(one.items));
     text += "  " + Printable(one.command) + "\n";
   }
   return text;

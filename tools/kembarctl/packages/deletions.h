@@ -19,6 +19,9 @@
 
 namespace kembar::ctl {
 
+// Names the first of some rows and files, and counts the others.
+std::string NamesOfItems(const std::vector<std::string>& items);
+
 // One transaction that has deleted data of several packages, and the command that undoes it.
 struct SharedUndo {
   changes::SharedChange change;

@@ -7,14 +7,14 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
-#include "replicator/base/utf8.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
+#include "tools/kembarctl/packages/deletions.h"
 #include "tools/kembarctl/packages/removed_documents.h"
 #include "tools/kembarctl/restore/found_changes_text.h"
-#include "tools/kembarctl/restore/repair_notes.h"
+#include "tools/kembarctl/restore/repair_report.h"
 #include "tools/restore/changes/change_list.h"
 #include "tools/restore/changes/undo.h"
 #include "tools/restore/plan/restore_target.h"
@@ -25,17 +25,10 @@ namespace {
 struct ChangeOptions {
   std::string table, since = "7d", dsn;
   uint64_t top = 10;
-  std::vector<std::string> numbers;
+  std::vector<std::string> numbers, given;
   bool dry_run = false;
   std::string dir;
 };
-
-std::string FirstCharactersOf(std::string_view text, size_t count) {
-  size_t bytes = 0;
-  for (; count > 0 && bytes < text.size(); --count)
-    bytes += FirstCharacter(text.substr(bytes)).bytes;
-  return std::string(text.substr(0, bytes)) + (bytes < text.size() ? "…" : "");
-}
 
 // ---- change list -------------------------------------------------------------------------------
 
@@ -69,11 +62,19 @@ common::Json ListedChangeJson(const changes::ListedChange& change) {
     all.updated += table.updated;
     all.deleted += table.deleted;
   }
-  return {{"index", change.end.index},  {"time", JsonTime(change.end.time_us)},
-          {"rows", change.rows},        {"inserted", all.inserted},
-          {"updated", all.updated},     {"deleted", all.deleted},
-          {"tables", tables},           {"columns", columns},
-          {"packages", change.packages}};
+  const auto path = [](const std::string& item) {
+    return common::JsonPath(files::PathOfItem(item));
+  };
+  return {{"index", change.end.index},
+          {"time", JsonTime(change.end.time_us)},
+          {"rows", change.rows},
+          {"inserted", all.inserted},
+          {"updated", all.updated},
+          {"deleted", all.deleted},
+          {"tables", tables},
+          {"columns", columns},
+          {"packages", change.packages},
+          {"files", common::ListOf(change.files, path)}};
 }
 
 // A heading, and a line for each table: those that were asked for, and then those with the most
@@ -102,6 +103,10 @@ std::string ListedChangeText(const changes::ListedChange& change, const std::set
   }
   std::string tables;
   for (const auto& table : by_rows) tables += "  " + table.second + "\n";
+  if (!change.files.empty()) {
+    const std::string names = NamesOfItems({change.files.begin(), change.files.end()});
+    tables += "  " + Printable(Say("files of these rows: {}", {names})) + "\n";
+  }
   std::string heading =
       Say("Change {} at {}: {} {row|rows}",
           {change.end.index, TimestampMsg(change.end.time_us), CountMsg(change.rows)});
@@ -180,36 +185,6 @@ Result<ListedChanges> RunChangeList(Context* context, const ChangeOptions& optio
 
 // ---- change undo -------------------------------------------------------------------------------
 
-common::Json NamedRowJson(const changes::NamedRow& row) {
-  common::Json json = {{"package", row.package}, {"table", row.table.Display()}, {"key", row.key}};
-  if (!row.columns.empty()) json["columns"] = row.columns;
-  return json;
-}
-
-// Its name in JSON, and its words.
-std::pair<const char*, Msg> DescribeObstacle(const changes::UndoObstacle& obstacle) {
-  using Kind = changes::UndoObstacle::Kind;
-  const std::string& what = obstacle.what;
-  switch (obstacle.kind) {
-    case Kind::kKeyTaken: return {"key-taken", Msg("a newer row has its key")};
-    case Kind::kFileTaken:
-      return {"file-taken", Msg("another file is at {}", {common::JsonPath(what)})};
-    case Kind::kParentTaken: return {"parent-taken", Msg("its parent in {} was replaced", {what})};
-    case Kind::kParentMissing:
-      return {"parent-missing", Msg("its parent in {} was deleted", {what})};
-    case Kind::kParentHeld: break;
-  }
-  return {"parent-held", Msg("its parent in {} is held back", {what})};
-}
-
-common::Json HeldRowJson(const changes::HeldRow& row) {
-  common::Json json = NamedRowJson(row);
-  const auto [cause, why] = DescribeObstacle(row.obstacle);
-  json["cause"] = cause;
-  json["why"] = why;
-  return json;
-}
-
 // The later change that wrote most of the staying values, and their number of rows. Null: none.
 const std::pair<const uint64_t, uint64_t>* MostOvertaking(const changes::UndoReport& report) {
   const auto most =
@@ -217,77 +192,22 @@ const std::pair<const uint64_t, uint64_t>* MostOvertaking(const changes::UndoRep
   return most == report.overtaken.end() ? nullptr : &*most;
 }
 
-std::string UndoPlanText(const changes::UndoReport& report) {
-  constexpr size_t kValueCharacters = 24;
-  const auto shown = [](const capture::Value& value) {
-    return value ? "'" + FirstCharactersOf(*value, kValueCharacters) + "'" : "NULL";
-  };
-  Msg examples;
-  for (const changes::UndoExample& one : report.examples) {
-    const std::string row = one.table.Display() + " " + one.key + " (" + one.package + ")";
-    examples += "  " +
-                (one.columns.empty()
-                     ? Msg("{} comes back", {row})
-                     : Msg("{}: {} goes from {} back to {}",
-                           {row, one.columns.front(), shown(one.now), shown(one.earlier)})) +
-                "\n";
-  }
-  std::string text =
-      SayTable("TABLE {name} | VALUES TO SET BACK {values} | ROWS TO BRING BACK {returned}",
-               report.tables, [](const auto& one) {
-                 return Columns(one.first.Display(), one.second.values, one.second.returned);
-               });
-  if (!examples.empty()) text += SayLine("For example:") + Say(examples);
-  if (const size_t files = report.files.brought.size(); files > 0)
-    text += SayLine("{files:size} deleted {file comes|files come} back.", files);
-  return text;
-}
-
 std::string WhatStaysText(const changes::UndoReport& report) {
-  constexpr size_t kValuesShown = 10, kRowsShown = 5;
-  const auto columns = [](const changes::NamedRow& row) {
-    return Columns(row.package, row.table.Display(), row.key,
-                   common::OrNull(!row.columns.empty(), row.columns));
-  };
-  const auto reason = [](const changes::HeldRow& row) {
-    return Columns(row.package, row.table.Display(), row.key,
-                   DescribeObstacle(row.obstacle).second);
-  };
-  std::string text;
-  const auto add = [&text](const std::string& title, const std::string& rows) {
-    if (!rows.empty()) text += title + rows;
-  };
-  add(SayLine("These values were changed later, so they stay. Check them in SPSE:"),
-      SayTable("PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}",
-               FirstShown(report.staying, kValuesShown), columns) +
-          NotShownLine(report.staying.size(), kValuesShown));
-  add(SayLine("These rows were deleted later, so they are not restored:"),
-      RowKeysText(report.deleted_later, kRowsShown));
-  add(SayLine("These rows were inserted. The undo does not delete them:"),
-      RowKeysText(report.inserted, kRowsShown));
-  add(SayLine("These rows were only saved again under new keys, so they stay:"),
-      RowKeysText(report.reinserted, kRowsShown));
-  add(SayLine("These rows are held back. Check them in SPSE:"),
-      SayTable("PACKAGE {package} | TABLE {table} | KEY {key} | REASON {why}",
-               FirstShown(report.held_back, kValuesShown), reason) +
-          NotShownLine(report.held_back.size(), kValuesShown));
-  std::string missing;
-  for (const files::DocumentTrouble& file : FirstShown(report.files.missing, kRowsShown))
-    missing += SayLine("  {path:file}: {why}", common::JsonPath(file.path), file.why);
-  add(SayLine("Warning: these files of the deleted rows are still missing:"),
-      missing + NotShownLine(report.files.missing.size(), kRowsShown));
-  return text;
+  constexpr size_t kConflictsShown = 10, kRowsShown = 5;
+  std::string text = ConflictsText(report, kConflictsShown);
+  if (!report.inserted.empty()) {
+    text += SayLine("These rows were inserted. The undo does not delete them:") +
+            NamedRowsText(report.inserted, kRowsShown);
+  }
+  if (report.reinserted.empty()) return text;
+  return text + SayLine("These rows were only saved again under new keys, so they stay:") +
+         NamedRowsText(report.reinserted, kRowsShown);
 }
 
 std::string UndoWarningsText(const changes::UndoReport& report) {
-  std::string text;
-  if (!report.dropped.empty()) {
-    text += SayLine(
-        "Warning: these columns were dropped, so their values are not restored: {dropped_columns}",
-        report.dropped);
-  }
-  if (report.tables.empty()) return text;
-  return text + SayLine("Warning: what was computed from a wrong value stays wrong.");
+  if (report.tables.empty()) return FittingText(report);
+  return FittingText(report) +
+         SayLine("Warning: what was computed from a wrong value stays wrong.");
 }
 
 // One line for each kind of thing that the undo leaves.
@@ -307,7 +227,7 @@ std::string CountWhatStays(const changes::UndoReport& report) {
 }
 
 Status ConfirmUndo(Context* context, const changes::UndoReport& report) {
-  std::string preview = UndoPlanText(report) + CountWhatStays(report);
+  std::string preview = WrittenText(report) + CountWhatStays(report);
   if (const size_t rows = report.inserted.size(); rows > 0)
     preview += SayLine("{inserted:size} inserted {row is|rows are} not deleted.", rows);
   preview += UndoWarningsText(report);
@@ -317,19 +237,12 @@ Status ConfirmUndo(Context* context, const changes::UndoReport& report) {
   return context->terminal.Confirm(Msg("Type {} to go on:", {"undo"}), "undo");
 }
 
-// The one command for all files that the log has and that are still missing; empty: there are none.
-// A restore of their paths needs neither the database nor its agent, but a second run fits any
-// files.
-std::string CommandForFiles(const Context& context, const changes::UndoOptions& undo,
-                            const changes::FilesReport& files) {
-  constexpr size_t kPathsMax = 10;
+// A restore of the files' paths needs neither the database nor its agent, but a second run fits any
+// files. Empty: the log has no missing file.
+std::string CommandForMissing(const Context& context, const changes::UndoOptions& undo,
+                              const restore::FilesReport& files) {
   if (files.restorable.empty() && files.unchecked == 0) return "";
-  // `as_of` 0: no single record has all these files as they were.
-  if (files.as_of == 0 || files.restorable.size() > kPathsMax)
-    return UndoCommand(context, undo.changes);
-  std::set<std::string> items;
-  for (const std::string& path : files.restorable) items.insert(DocumentItem(EncodePath(path)));
-  return RestoreFilesCommand(context, items, files.as_of, files.dir);
+  return CommandForFiles(context, files).value_or(UndoCommand(context, undo.changes));
 }
 
 // A package that is incomplete after the undo.
@@ -384,17 +297,17 @@ Msg UndoHints(const Context& context, const changes::UndoOptions& undo,
                  {most->first, CountMsg(most->second), UndoCommand(context, all)}) +
              "\n";
   }
-  const auto first = [&report](changes::UndoObstacle::Kind kind) {
+  const auto first = [&report](restore::Obstacle::Kind kind) {
     return std::ranges::find(report.held_back, kind,
-                             [](const changes::HeldRow& one) { return one.obstacle.kind; });
+                             [](const restore::HeldRow& one) { return one.obstacle.kind; });
   };
-  if (const auto row = first(changes::UndoObstacle::Kind::kParentMissing);
+  if (const auto row = first(restore::Obstacle::Kind::kParentMissing);
       row != report.held_back.end()) {
     hints += Msg("If a parent was deleted by mistake, name that change too. To find it: {}",
                  {CommandForLog(context, "change list --table " + ShellWord(row->obstacle.what))}) +
              "\n";
   }
-  if (first(changes::UndoObstacle::Kind::kFileTaken) != report.held_back.end())
+  if (first(restore::Obstacle::Kind::kFileTaken) != report.held_back.end())
     hints += Msg("If no row needs the other file, move it away and run the undo again.") + "\n";
   return hints;
 }
@@ -409,64 +322,53 @@ struct UndoneChanges {
   Msg hints;
 
   common::Json Json() const {
-    const auto table = [](const auto& one) -> common::Json {
-      return {{"name", one.first.Display()},
-              {"updated", one.second.updated},
-              {"values", one.second.values},
-              {"returned", one.second.returned}};
-    };
     const auto package = [](const LackingPackage& one) -> common::Json {
       return {{"package", one.package}, {"files", one.files}, {"command", one.command}};
     };
-    const changes::TableUndo all = report.Total();
+    const auto path = [](const restore::BroughtFile& one) { return common::JsonPath(one.path()); };
+    const restore::TableRepair all = report.Total();
     const auto* const most = MostOvertaking(report);
-    return {{"updated", all.updated},
-            {"values", all.values},
-            {"returned", all.returned},
-            {"tables", common::ListOf(report.tables, table)},
-            {"staying", common::ListOf(report.staying, NamedRowJson)},
-            {"overtaken_by", most == nullptr
-                                 ? common::Json()
-                                 : common::Json{{"change", most->first}, {"rows", most->second}}},
-            {"held_back", common::ListOf(report.held_back, HeldRowJson)},
-            {"files", common::ListOf(report.files.brought, common::JsonPath)},
-            {"missing_files", restore::FileProblemsJson(report.files.missing)},
-            {"unchecked_files", report.files.unchecked},
-            {"deleted_later", common::ListOf(report.deleted_later, NamedRowJson)},
-            {"inserted", common::ListOf(report.inserted, NamedRowJson)},
-            {"reinserted", common::ListOf(report.reinserted, NamedRowJson)},
-            {"dropped_columns", report.dropped},
-            {"lacking_objects", report.lacking_objects},
-            {"raised_sequences", RaisedSequencesJson(report.sequences)},
-            {"locked_seconds", report.locked_s},
-            {"changes", numbers},
-            {"incomplete", common::OrNull(!dry_run && report.incomplete.ok(),
-                                          common::ListOf(incomplete, package))},
-            {"dry_run", dry_run},
-            {"seconds", seconds},
-            {"files_command", common::OrNull(!files_command.empty(), files_command)}};
+    std::set<std::string> dropped;
+    for (const auto& [misfit, rows] : report.misfits) {
+      if (misfit.kind == restore::Misfit::Kind::kNoColumn) dropped.insert(misfit.in_todays_table);
+    }
+    common::Json json = {{"updated", all.updated},
+                         {"values", all.values},
+                         {"returned", all.inserted},
+                         {"overtaken_by", most == nullptr ? common::Json()
+                                                          : common::Json{{"change", most->first},
+                                                                         {"rows", most->second}}},
+                         {"files", common::ListOf(report.files.brought, path)},
+                         {"unchecked_files", report.files.unchecked},
+                         {"deleted_later", common::ListOf(report.deleted_later, NamedRowJson)},
+                         {"inserted", common::ListOf(report.inserted, NamedRowJson)},
+                         {"reinserted", common::ListOf(report.reinserted, NamedRowJson)},
+                         {"dropped_columns", dropped},
+                         {"changes", numbers},
+                         {"incomplete", common::OrNull(!dry_run && report.incomplete.ok(),
+                                                       common::ListOf(incomplete, package))},
+                         {"dry_run", dry_run},
+                         {"seconds", seconds},
+                         {"files_command", common::OrNull(!files_command.empty(), files_command)}};
+    json.update(RepairJson(report));
+    return json;
   }
   std::string Text() const {
     std::string text = WhatStaysText(report);
-    if (report.tables.empty() && report.files.brought.empty()) {
+    if (!report.HasWork()) {
+      const bool is_complete = CountWhatStays(report).empty();
       return text + UndoWarningsText(report) +
-             (report.IsComplete() ? SayLine("Nothing was changed, because nothing is left to undo.")
-                                  : SayLine("Nothing was changed.")) +
+             (is_complete ? SayLine("Nothing was changed, because nothing is left to undo.")
+                          : SayLine("Nothing was changed.")) +
              WhatIsLeftText();
     }
-    if (dry_run) return UndoPlanText(report) + text + UndoWarningsText(report) + DryRunLine();
-    text += RaisedSequencesText(report.sequences);
-    if (const size_t objects = report.lacking_objects.size(); objects > 0) {
-      text += SayLine(
-          "Warning: the rows name {lacking_objects:size} large {object|objects} that neither the "
-          "database nor the log has.",
-          objects);
-    }
+    if (dry_run) return WrittenText(report) + text + UndoWarningsText(report) + DryRunLine();
+    text += FittingText(report);
     if (!report.tables.empty()) {
       text += SayLine(
           "Undone: {values} {value|values} and {returned} deleted {row|rows} are back. SPSE waited "
           "up to {locked_seconds} s.",
-          report.Total().values, report.Total().returned, report.locked_s);
+          report.Total().values, report.Total().inserted, report.locked_s);
     }
     if (const size_t files = report.files.brought.size(); files > 0)
       text += SayLine("{files:size} deleted {file is|files are} back.", files);
@@ -501,6 +403,7 @@ struct UndoneChanges {
 Result<UndoneChanges> RunChangeUndo(Context* context, const ChangeOptions& options) {
   const int64_t start_ns = MonoNs();
   changes::UndoOptions undo{.dsn = options.dsn, .dry_run = options.dry_run};
+  ASSIGN_OR_RETURN(undo.given, ParseGivenValues(options.given));
   for (const std::string& text : options.numbers) {
     // "12,345" may be one number or two.
     uint64_t index = 0;
@@ -525,7 +428,7 @@ Result<UndoneChanges> RunChangeUndo(Context* context, const ChangeOptions& optio
                        .dry_run = options.dry_run,
                        .incomplete = LackingPackages(*context, report, undo.uploads.dir),
                        .seconds = SecondsSince(start_ns),
-                       .files_command = CommandForFiles(*context, undo, report.files),
+                       .files_command = CommandForMissing(*context, undo, report.files),
                        .hints = UndoHints(*context, undo, report)};
 }
 
@@ -548,6 +451,7 @@ void AddChangeCommands(CommandLine* line) {
       .Option("--dsn", &o->dsn, Msg("SPSE's database (default: that of this server's agent)"))
       .Option("--dir", &o->dir, Msg("The folder with SPSE's uploads (default: that of the agent)"))
       .Option("--dry-run", &o->dry_run, Msg("Show what would be restored, and change nothing"))
+      .Option("--set", &o->given, kSetValueHelp, {.one_value = true})
       .Footer(Msg("It shows what it will do, and asks. Deleted rows come back with their "
                   "files.\nIt deletes no row, and overwrites no file."));
 }

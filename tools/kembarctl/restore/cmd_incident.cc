@@ -16,7 +16,7 @@
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
-#include "tools/kembarctl/restore/repair_notes.h"
+#include "tools/kembarctl/restore/repair_report.h"
 #include "tools/restore/plan/incidents.h"
 
 namespace kembar::ctl {

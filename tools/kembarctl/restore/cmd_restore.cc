@@ -11,16 +11,13 @@
 #include "tools/common/target/folder.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
-#include "tools/kembarctl/packages/deletions.h"
 #include "tools/kembarctl/restore/cmd_compare.h"
 #include "tools/kembarctl/restore/left_out_report.h"
-#include "tools/kembarctl/restore/repair_notes.h"
+#include "tools/kembarctl/restore/repair_report.h"
 #include "tools/kembarctl/restore/restore_planning.h"
+#include "tools/kembarctl/restore/restored_rows.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/restore_target.h"
-#include "tools/restore/repair/repair.h"
-#include "tools/restore/repair/replaced_work.h"
-#include "tools/restore/repair/wanted_package.h"
 #include "tools/restore/rows/left_out.h"
 #include "tools/restore/rows/restore.h"
 #include "tools/restore/rows/standby.h"
@@ -34,11 +31,11 @@ using restore::PlanRequest, restore::RestorePlan, restore::TargetFacts;
 constexpr MsgPattern kTrustSchemaHelp(
     "Work as a superuser: functions in the captured schema can then do anything on the server");
 
-struct TargetOptions {
+struct TargetOptions : ConflictOptions {
   std::string dsn, dir;
   std::vector<std::string> tables, given;
   std::string left_out = restore::kLeftOutFile;
-  bool overwrite = false, strict = false, roles = false, trust_schema = false;
+  bool strict = false, roles = false, trust_schema = false;
   bool accept_behind = false, dry_run = false;
 };
 
@@ -163,143 +160,6 @@ Result<DatabaseRestore> RestoreDatabase(Context* context, const TargetOptions& o
   return done;
 }
 
-common::Json NotesJson(const std::vector<restore::RowNote>& notes) {
-  return common::ListOf(notes, [](const restore::RowNote& note) -> common::Json {
-    return {{"package", note.package},
-            {"table", note.table.Display()},
-            {"key", note.key},
-            {"columns", note.columns}};
-  });
-}
-
-std::string RowNotesText(const std::vector<restore::RowNote>& notes, size_t shown) {
-  const auto columns = [](const restore::RowNote& note) {
-    return Columns(note.package, note.table.Display(), note.key, note.columns);
-  };
-  return SayTable("PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}",
-                  FirstShown(notes, shown), columns) +
-         NotShownLine(notes.size(), shown);
-}
-
-// If the report has refused rows, nothing was written.
-struct DatabaseRepair {
-  restore::RepairReport report;
-  bool dry_run = false;
-  double seconds = 0;
-  uint64_t newest = 0;  // the log's last boundary before the repair
-  std::optional<changes::LaterWork> later_work;
-  std::string next;
-  ReportedLosses reported = {};
-
-  common::Json Json() const {
-    const auto table = [](const auto& one) -> common::Json {
-      return {{"name", one.first.Display()},
-              {"inserted", one.second.inserted},
-              {"updated", one.second.updated},
-              {"deleted", one.second.deleted},
-              {"unchanged", one.second.unchanged}};
-    };
-    common::Json json =
-        WithBoundary(report.boundary, {{"tables", common::ListOf(report.tables, table)},
-                                       {"refused", NotesJson(report.refused)},
-                                       {"deleted_in_log", NotesJson(report.deleted_in_log)},
-                                       {"sequences_raised", report.sequences.size()},
-                                       {"seconds", seconds}});
-    json.update(RepairNotesJson(report));
-    json["dry_run"] = dry_run;
-    json["later_work"] = later_work ? LaterWorkJson(*later_work) : common::Json();
-    json["losses"] = restore::LossesJson(reported.losses);
-    return json;
-  }
-  std::string Text() const {
-    const bool refused = !report.refused.empty();
-    const std::string later =
-        later_work ? LaterWorkText(*later_work, refused, dry_run, newest) : "";
-    return reported.WithReminder(refused ? RefusalText() + later
-                                         : WrittenText() + later + Summary() + next);
-  }
-  std::string RefusalText() const {
-    constexpr size_t kRefusedShown = 3;  // the whole refusal must fit on one screen
-    std::string text = SayLine("These rows are newer than that recovery point, or not ours:") +
-                       RowNotesText(report.refused, kRefusedShown);
-    if (!report.deleted_in_log.empty()) {
-      text += SayLine(
-          "The database also has {deleted_in_log:size} {row|rows} that the log had deleted by "
-          "then.",
-          report.deleted_in_log.size());
-    }
-    return text + TakenRowsText(report, kRefusedShown);
-  }
-  std::string WrittenText() const {
-    std::string text;
-    if (!report.deleted_in_log.empty()) {
-      text += SayLine("Deleted in the log, but still in the database (they stay):") +
-              RowNotesText(report.deleted_in_log, SIZE_MAX);
-    }
-    const auto counts = [](const auto& one) {
-      const auto& [name, table] = one;
-      return Columns(name.Display(), table.inserted, table.updated, table.deleted, table.unchanged);
-    };
-    text += SayTable(
-        "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED {deleted} | UNCHANGED "
-        "{unchanged}",
-        report.tables, counts);
-    return text + RepairNotesText(report);
-  }
-  std::string Summary() const {
-    if (report.Written() == 0) {
-      return SayLine(
-          "Nothing was restored: the database lacks no row that the log has at that recovery "
-          "point.");
-    }
-    if (dry_run) return DryRunLine();
-    const history::TransactionBoundary& at = report.boundary;
-    return SayLine(
-        "repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}, in {seconds} s",
-        at.index, capture::FormatLsn(at.marker.lsn), at.time_us, seconds);
-  }
-  int ExitCode() const { return reported.ExitCode(); }
-  Status Error() const {
-    if (report.refused.empty()) return {};
-    const restore::RowNote& first = report.refused.front();
-    return {
-        Code::kDiverged,
-        Msg("restore: {} {row is|rows are} newer in the database or not ours, such as {} {} ({}); "
-            "nothing was written to the database",
-            {report.refused.size(), first.table.Display(), first.key, first.package}),
-        Msg("change list and change undo keep later work; --overwrite takes the log's state for "
-            "all "
-            "of these rows")};
-  }
-};
-
-Result<DatabaseRepair> RepairDatabase(Context* context, const PlanRequest& request,
-                                      RestorePlan* plan, restore::RepairOptions options) {
-  options.on_wait = [](const Msg& text) { Note(text); };
-  options.patience = context->handle.timeout();
-  const int64_t start_ns = MonoNs();
-  ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
-  RETURN_IF_ERROR(common::CheckDatabaseToRepair(log.get(), options.dsn).Prepend(Msg("restore")));
-  if (!options.dry_run) {
-    ASSIGN_OR_RETURN(options.damaged, restore::FindDamagedTables(context->handle, options.tables));
-  }
-  ASSIGN_OR_RETURN(const history::TransactionBoundary newest,
-                   history::FindBoundary(log.get(), {}, ""));
-  ASSIGN_OR_RETURN(
-      const restore::RepairReport report,
-      restore::Repair(log.get(), plan->database->captured, options).Prepend(Msg("restore")));
-  restore::CountOnlyReplaced(log.get(), request, {report.replaced}, plan);
-  DatabaseRepair done{.report = report,
-                      .dry_run = options.dry_run,
-                      .seconds = SecondsSince(start_ns),
-                      .newest = newest.index,
-                      .later_work = LaterWorkOrWarn(log.get(), report, newest.index),
-                      .next = options.dry_run ? "" : NextStatusText(*context)};
-  if (report.refused.empty() && report.Written() == 0) NoteDeletions(*context, options.packages);
-  done.reported = ReportLosses(*plan, {});
-  return done;
-}
-
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
   // With --strict, a damaged record is an error instead of a noted loss.
   if (options.strict) context->handle = context->handle.PastDamage(nullptr);
@@ -311,10 +171,12 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   }
   const bool whole = selected.packages.empty() && tables.empty();
   ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options.given));
-  if ((options.overwrite || options.dry_run || !given.empty()) && whole) {
-    return WrongUsage(Msg("{} goes with --package or --table", {options.dry_run ? "--dry-run"
-                                                                : given.empty() ? "--overwrite"
-                                                                                : "--set"}),
+  for (const auto& [option, is_given] : {std::pair("--dry-run", options.dry_run),
+                                         {"--set", !given.empty()},
+                                         {"--overwrite", options.overwrite},
+                                         {"--keep-newer", options.keep_newer}}) {
+    if (!is_given || !whole) continue;
+    return WrongUsage(Msg("{} goes with --package or --table", {option}),
                       Msg("a whole database can only be restored into an empty one"));
   }
   ASSIGN_OR_RETURN(const PlanRequest request,
@@ -322,9 +184,9 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   ASSIGN_OR_RETURN(RestorePlan plan,
                    restore::MakePlan(context->handle, request).Prepend(Msg("restore")));
   if (whole) return AnswerOf(RestoreDatabase(context, options, std::move(plan), request.as_of));
-  return AnswerOf(RepairDatabase(
-      context, request, &plan,
-      {options.dsn, request.scope.packages, tables, options.overwrite, given, options.dry_run}));
+  return AnswerOf(RestoreRows(context, request, &plan,
+                              {options.dsn, tables, options.Rule(), given, options.dry_run})
+                      .Prepend(Msg("restore")));
 }
 
 // ---- sink promote ------------------------------------------------------------------------------
@@ -449,6 +311,7 @@ void AddRestoreCommands(CommandLine* line) {
       .Option("--overwrite", &o->overwrite,
               Msg("With --package or --table: also replace newer rows, which undoes later work, "
                   "and delete rows that are deleted in the log"))
+      .Option("--keep-newer", &o->keep_newer, kKeepNewerHelp, {.excludes = "--overwrite"})
       .Option("--dry-run", &o->dry_run,
               Msg("With --package or --table: show what would be written, and change nothing"))
       .Option("--roles", &o->roles,

@@ -252,7 +252,7 @@ Result<DocumentsRestore> RunRestoreDocuments(Context* context,
   // In a folder that is in use, later work is lost only in the files that were really overwritten.
   if (inspection.occupant == common::Occupant::kInUse && !inspection.nested) {
     std::erase_if(report->written, [&](const auto* one) { return !occupied.contains(one->index); });
-    restore::CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
+    restore::CountOnlyReplaced(request, {}, report->written, &plan);
   }
   restore::SettleFileLosses(restore::FindFittingFiles(plan.files, options.dir),
                             restore::NamesSingleFiles(options.paths, options.dir, found), &plan);

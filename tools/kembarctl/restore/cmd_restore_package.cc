@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_restore_package.cc — `restore package`: brings the rows and files of one package back into
 // the running application (page 10 of the guide).
-//
-// It first compares, and changes nothing if something newer would be overwritten. Then it fetches
-// the files under temporary names, while no table is locked. The files get their names inside the
-// transaction that writes the rows, and lose them again if that fails.
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "replicator/base/escape.h"
@@ -19,21 +16,19 @@
 #include "tools/common/target/foreign_files.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
-#include "tools/kembarctl/restore/repair_notes.h"
+#include "tools/kembarctl/restore/repair_report.h"
 #include "tools/kembarctl/restore/restored_package.h"
-#include "tools/restore/files/staged_files.h"
 #include "tools/restore/plan/package_names.h"
-#include "tools/restore/repair/repair_plan.h"
 #include "tools/restore/repair/replaced_work.h"
 #include "tools/restore/repair/wanted_package.h"
 
 namespace kembar::ctl {
 namespace {
 
-struct PackageRestoreOptions : common::Application {
+struct PackageRestoreOptions : common::Application, ConflictOptions {
   std::string package, owner;
   std::vector<std::string> also, keep, given;
-  bool dry_run = false, overwrite = false, keep_newer = false;
+  bool dry_run = false;
 };
 
 std::set<std::string> PathsOf(const restore::WantedPackage& package) {
@@ -53,35 +48,19 @@ class PackageRestorer {
   Result<RestoredPackage> Run() && {
     ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options_.given));
     RETURN_IF_ERROR(Open());
-    wanted_.rules.overwrite = options_.overwrite;
-    if (tree_) {
-      ASSIGN_OR_RETURN(done_.files, restore::ComparePackageFiles(*tree_, ownership_,
-                                                                 options_.dry_run, &wanted_));
-    }
     done_.shared = FindSharedUndos(
         *context_, package_, wanted_.left.ok() ? wanted_.left->deletions : std::set<uint64_t>());
-    wanted_.rules.keep_refused = options_.keep_newer;
-    wanted_.rules.given = given;
-    wanted_.rules.on_wait = [](const Msg& text) { Note(text); };
-    wanted_.rules.patience = context_->handle.timeout();
-    wanted_.rules.leaves_dropped_tables = true;
-    // The first pass only compares, and takes no locks. Write or TryWrite then repeats it.
-    wanted_.rules.dry_run = true;
-    RETURN_IF_ERROR(RunRepair());
-    if (done_.HasWork() && !done_.Refused() && !options_.dry_run) RETURN_IF_ERROR(Write());
-    if (options_.dry_run && !done_.Refused() && done_.rows.Written() > 0)
-      RETURN_IF_ERROR(TryWrite());
-    restore::ReplacedByRepair replaced;
-    if (!done_.Refused()) {
-      done_.has_deletions = !done_.HasWork() && NoteDeletions(*context_, {package_});
+    RETURN_IF_ERROR(Repair(given));
+    if (!done_.report.refused) {
+      done_.has_deletions = !done_.report.HasWork() && NoteDeletions(*context_, {package_});
       NoteLeft();
-      replaced.rows = done_.rows.replaced;
-      for (const auto& file : done_.files.write) {
-        if (file.replaces) replaced.files.push_back(file.placed);
-      }
     }
     done_.seconds = SecondsSince(start_ns_);
-    restore::CountOnlyReplaced(log_.get(), request_, replaced, &wanted_.plan);
+    std::vector<const files::PlacedDocument*> replacing;
+    for (const restore::BroughtFile& file : done_.report.files.brought) {
+      if (file.replaces) replacing.push_back(&file.placed);
+    }
+    restore::CountOnlyReplaced(request_, done_.report.replaced, replacing, &wanted_.plan);
     done_.reported = ReportLosses(wanted_.plan, {});
     return std::move(done_);
   }
@@ -108,10 +87,9 @@ class PackageRestorer {
       RETURN_IF_ERROR(common::CheckDatabaseToRepair(log_.get(), connection_.get()));
       ASSIGN_OR_RETURN(wish.keys, postgres::ListForeignKeys(connection_.get()));
       ASSIGN_OR_RETURN(wish.tables, restore::ReadTableShapes(connection_.get()));
-      ASSIGN_OR_RETURN(wish.heirs, postgres::ListHeirs(connection_.get()));
     }
-    ASSIGN_OR_RETURN(wanted_,
-                     restore::FindWantedPackage(context_->handle, package_, request_, wish));
+    ASSIGN_OR_RETURN(wanted_, restore::FindWantedPackage(context_->handle, package_, request_, wish,
+                                                         &takers_.emplace(log_.get(), package_)));
     for (const TableName& table : wish.also) {
       if (wanted_.plan.database && wanted_.plan.database->captured.tables.contains(table)) continue;
       return {Code::kNotFound, Msg("the log does not hold the table {}", {table.Display()})};
@@ -128,7 +106,6 @@ class PackageRestorer {
     ASSIGN_OR_RETURN(folder_, common::InspectFolderToRepair(log_.get(), options_.dir));
     ASSIGN_OR_RETURN(tree_, files::Tree::Open(options_.dir));
     FindReplaced(wish);
-    ownership_.places = wanted_.plan.files.places;
     return {};
   }
 
@@ -151,11 +128,12 @@ class PackageRestorer {
     std::optional<std::set<std::string>> own;
     if (std::exchange(wish.with_deleted, true)) own = PathsOf(wanted_);
     const auto is_foreign = [&](const std::string& path) {
-      if (wanted_.rules.taken.contains(DocumentItem(EncodePath(path)))) return true;
+      const auto file = wanted_.files.find(DocumentItem(EncodePath(path)));
+      if (file != wanted_.files.end() && file->second.taker) return true;
       if (!tree_->Stat(path).ok()) return false;
       if (!own) {
         const Result<restore::WantedPackage> now =
-            restore::FindWantedPackage(context_->handle, package_, newest, wish);
+            restore::FindWantedPackage(context_->handle, package_, newest, wish, &*takers_);
         if (!now.ok() && now.status().code() != Code::kNotFound)
           Note(Msg("warning: {}", {now.status().what()}));
         own = now.ok() ? PathsOf(*now) : std::set<std::string>();
@@ -180,53 +158,41 @@ class PackageRestorer {
     }
   }
 
-  Status RunRepair() {
-    if (wanted_.rows.empty()) return {};
-    ASSIGN_OR_RETURN(done_.rows, restore::RepairRows(connection_.get(), log_.get(),
-                                                     wanted_.plan.database->captured, wanted_.rows,
-                                                     wanted_.rules));
-    return {};
-  }
-
-  // The answer of a dry run stands without this. So it needs no right to write, and tries once.
-  Status TryWrite() {
-    wanted_.rules.dry_run = false;
-    wanted_.rules.rehearses = true;
-    Status tried = RunRepair();
-    done_.write_tried = tried.ok();
-    if (done_.write_tried) return {};
-    done_.not_tried = restore::WhyCannotWrite(connection_->sqlstate(), tried);
-    if (!done_.not_tried) return tried;
-    connection_.reset();  // this frees its locks
-    return {};
-  }
-
-  Status Write() {
-    std::vector<files::PlacedDocument> documents;
-    for (const auto& file : done_.files.write) documents.push_back(*file.placed);
-    std::optional<restore::StagedFiles> staged;
-    if (!documents.empty()) {
-      ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
-      client::Fetcher fetcher(context_->handle.log(),
-                              restore::NodesOf(context_->handle, {.node = node}));
-      const Status fetched = staged.emplace(*tree_, ownership_)
-                                 .Fetch(&fetcher, documents, ShowProgress(Msg("restore package")));
-      RETURN_IF_ERROR(fetched.Prepend(Msg("nothing was changed")));
-      RETURN_IF_ERROR(
-          common::KeepForeignFiles(folder_, options_.dir, documents, &context_->terminal));
+  Status Repair(const restore::GivenValues& given) {
+    restore::FilePlanner files(context_->handle, log_.get(), {options_.dir}, &*takers_,
+                               options_.overwrite);
+    ownership_.places = wanted_.plan.files.places;
+    RETURN_IF_ERROR(files.Want({std::from_range, std::views::values(wanted_.files)},
+                               {std::from_range, options_.keep}, ownership_, options_.dry_run));
+    std::unique_ptr<restore::EarlierState> rows;
+    if (!wanted_.rows.empty()) {
+      ASSIGN_OR_RETURN(rows, restore::EarlierState::Select(log_.get(), connection_.get(),
+                                                           wanted_.plan.database->captured,
+                                                           std::move(wanted_.rows), &*takers_,
+                                                           {.given = given,
+                                                            .overwrite = options_.overwrite,
+                                                            .leaves_dropped_tables = true,
+                                                            .earlier = wanted_.earlier}));
     }
-    const auto name_files = [&] { return staged ? staged->Place(options_.overwrite) : Status(); };
-    if (done_.rows.Written() == 0) {
-      RETURN_IF_ERROR(name_files());
-    } else {
-      wanted_.rules.dry_run = false;
-      wanted_.rules.before_commit = name_files;
-      const Status written = RunRepair();
-      wanted_.rules.before_commit = {};
-      RETURN_IF_ERROR(written);
-    }
-    // The application may have written a row since the comparison. Then no file got its name.
-    if (staged && !done_.Refused()) staged->Keep();
+    const auto keep_foreign_files = [this](const restore::RepairReport& plan) {
+      const std::vector documents(
+          std::from_range,
+          plan.files.brought | std::views::transform(&restore::BroughtFile::placed));
+      if (documents.empty()) return Status();
+      return common::KeepForeignFiles(folder_, options_.dir, documents, &context_->terminal);
+    };
+    ASSIGN_OR_RETURN(done_.report,
+                     restore::Repair(context_->handle, {.log = log_.get(),
+                                                        .connection = connection_.get(),
+                                                        .selection = rows.get(),
+                                                        .files = &files,
+                                                        .at_conflict = options_.Rule(),
+                                                        .dry_run = options_.dry_run,
+                                                        .tries_write = true,
+                                                        .on_fetched = keep_foreign_files}));
+    // Some were restored after all, because other rows need them.
+    if (rows != nullptr && wanted_.left.ok())
+      std::erase_if(wanted_.left->items, [&](const std::string& item) { return rows->Has(item); });
     return {};
   }
 
@@ -250,10 +216,10 @@ class PackageRestorer {
   restore::Ownership ownership_;
   std::unique_ptr<history::LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;
+  std::optional<restore::Takers> takers_;
   std::optional<files::Tree> tree_;
   common::TargetInspection folder_;
   RestoredPackage done_{.dry_run = options_.dry_run,
-                        .keep_newer = options_.keep_newer,
                         .has_as_of = context_->restore_target.IsGiven()};
   std::string& package_ = done_.package;
   restore::WantedPackage& wanted_ = done_.wanted;
@@ -285,9 +251,7 @@ void AddRestorePackageCommand(CommandLine* line) {
       .Option("--dir", &o->dir, Msg("The folder with SPSE's uploads (default: that of the agent)"))
       .Option("--dry-run", &o->dry_run, Msg("Show what would be restored, and change nothing"))
       .Option("--overwrite", &o->overwrite, Msg("Also replace rows and files that have changed"))
-      .Option("--keep-newer", &o->keep_newer,
-              Msg("Bring back what is missing, and keep the rows and files that have changed"),
-              {.excludes = "--overwrite"})
+      .Option("--keep-newer", &o->keep_newer, kKeepNewerHelp, {.excludes = "--overwrite"})
       .Option("--keep", &o->keep,
               Msg("Leave this item as it is, such as document/PATH; may be repeated"),
               {.one_value = true})

@@ -13,9 +13,9 @@
 #include "tools/common/settings/application.h"
 #include "tools/common/sql/sql.h"
 #include "tools/kembarctl/base/next_step.h"
-#include "tools/kembarctl/restore/repair_notes.h"
+#include "tools/kembarctl/restore/repair_report.h"
 #include "tools/kembarctl/terminal/format.h"
-#include "tools/restore/repair/old_rows.h"
+#include "tools/restore/repair/row_fitter.h"
 
 namespace kembar::ctl {
 namespace {

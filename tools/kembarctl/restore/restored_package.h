@@ -11,19 +11,16 @@
 #include "tools/kembarctl/packages/removed_documents.h"
 #include "tools/kembarctl/packages/replaced_files.h"
 #include "tools/kembarctl/restore/restore_planning.h"
-#include "tools/restore/repair/package_files.h"
+#include "tools/restore/repair/repair_plan.h"
+#include "tools/restore/repair/wanted_package.h"
 
 namespace kembar::ctl {
 
-// `rows` and `files` say what is to be written. If the restore is refused, none of it was.
 struct RestoredPackage {
   std::string package;
-  bool dry_run = false, keep_newer = false, has_as_of = false;
+  bool dry_run = false, has_as_of = false;
   restore::WantedPackage wanted = {};
-  restore::RepairReport rows = {};
-  restore::PackageFiles files = {};
-  bool write_tried = false;           // a dry run has written its rows, and rolled them back
-  std::optional<Msg> not_tried = {};  // why it could not
+  restore::RepairReport report = {};
   // What else the log has of the package.
   std::optional<restore::EarlierRows> earlier = {};
   size_t never_had = 0;  // the missing files for which `earlier` has nothing
@@ -35,9 +32,6 @@ struct RestoredPackage {
   double seconds = 0;
   ReportedLosses reported = {};
 
-  bool HasWork() const { return rows.Written() > 0 || !files.write.empty(); }
-  bool HasNewer() const { return !rows.refused.empty() || !files.newer.empty(); }
-  bool Refused() const { return !keep_newer && HasNewer(); }
   // How many rows of each table were deleted with the package, and stay away.
   std::map<TableName, uint64_t> LeftTables() const;
 

@@ -64,6 +64,8 @@ class PairCounter {
 struct ChangeListing {
   LogReader* log;
   restore::ReinsertedRows reinserted;
+  history::CapturedDatabase captured = {};
+  mapping::Mapping mapping = {};
   // For each package of the query: PackageLinks::NumberedRows.
   std::map<std::string, std::multimap<std::string, proof::Period>> numbered = {};
 
@@ -77,11 +79,26 @@ struct ChangeListing {
     }
     return users;
   }
+
+  // The items of the files and folders that this row names.
+  Result<std::vector<std::string>> FilesOf(const Version& version) const {
+    const auto table = captured.tables.find(ParseItem(version.item).table);
+    std::vector<std::string> items = version.documents;
+    if (table == captured.tables.end()) return items;
+    const TableName& ruled = mapping.RuleTable(table->second);
+    if (mapping.attachments().Find(ruled) == nullptr) return items;
+    ASSIGN_OR_RETURN(const auto row, capture::DecodeRow(version.payload).Prepend(version.Which()));
+    const Attachment names = mapping.attachments().Of(ruled, row).attachment;
+    items.push_back(names.document.value_or(names.folder));
+    std::erase(items, "");
+    return items;
+  }
 };
 
 Result<ListedChange> Describe(ChangeListing* listing, const Transaction& change) {
   ListedChange listed{change.end};
   std::map<TableName, PairCounter> pairs;
+  std::set<std::string> still_named;
   RETURN_IF_ERROR(ForEachChangedKey(listing->log, change, [&](const ChangedKey& key) -> Status {
     ++listed.rows;
     listed.packages.insert(key.last->package);
@@ -92,6 +109,14 @@ Result<ListedChange> Describe(ChangeListing* listing, const Transaction& change)
     ++(key.after == nullptr    ? table.deleted
        : key.before == nullptr ? table.inserted
                                : table.updated);
+    if (key.before != nullptr) {
+      ASSIGN_OR_RETURN(const auto files, listing->FilesOf(*key.before));
+      listed.files.insert_range(files);
+    }
+    if (key.after != nullptr) {
+      ASSIGN_OR_RETURN(const auto files, listing->FilesOf(*key.after));
+      still_named.insert_range(files);
+    }
     if (key.before != nullptr && key.after != nullptr)
       return AddChangedColumns(*key.before, *key.after, &table);
     const Version* const row = key.before != nullptr ? key.before : key.after;
@@ -102,6 +127,7 @@ Result<ListedChange> Describe(ChangeListing* listing, const Transaction& change)
   }));
   for (const auto& [name, counter] : pairs) listed.tables[name].reinserted = counter.pairs();
   listed.packages.erase(kNoPackage);
+  for (const std::string& item : still_named) listed.files.erase(item);
   return listed;
 }
 
@@ -285,6 +311,8 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
   TransactionScan scan{.until = newest.index, .skips_copies = true};
   ASSIGN_OR_RETURN(scan.after, BoundaryUpTo(log, std::min(query.after, newest.index)));
   ChangeListing listing{log, {log, {}}};
+  ASSIGN_OR_RETURN(listing.captured, history::ReadCaptured(log, {}, ""));
+  ASSIGN_OR_RETURN(listing.mapping, mapping::Mapping::Parse(listing.captured.mapping, "mapping"));
   for (const std::string& package : query.packages) {
     LogReader now = log->AsOf({});
     ASSIGN_OR_RETURN(const PackageLinks history,

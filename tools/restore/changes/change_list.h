@@ -40,6 +40,7 @@ struct ListedChange {
   uint64_t rows = 0;
   std::map<TableName, TableChange> tables = {};
   std::set<std::string> packages = {};
+  std::set<std::string> files = {};  // the items of those that its rows named only before it
 };
 struct ChangeList {
   std::vector<ListedChange> largest;  // the largest first; of equal ones, the newest

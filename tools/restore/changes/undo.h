@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // undo.h — undoes changes in the database in use, and keeps all later work.
 //
-// It plans twice. The first plan locks nothing, and is for the person. The second is made under the
-// locks, and is written in the same transaction. Files are fetched between the two, and get their
-// names just before the commit.
-//
 // Thread-safety: none.
 #pragma once
 
@@ -14,14 +10,24 @@
 #include <string>
 
 #include "tools/common/client/log_handle.h"
-#include "tools/restore/changes/undo_plan.h"
+#include "tools/restore/changes/undo_check.h"
+#include "tools/restore/repair/repair_plan.h"
 
 namespace kembar::changes {
 
+struct UndoReport : restore::RepairReport {
+  std::vector<restore::NamedRow> inserted = {}, reinserted = {};  // these rows stay as they are
+  // The packages that the undo has touched, and that are incomplete at the record `checked_at`.
+  Result<std::map<std::string, IncompletePackage>> incomplete =
+      std::map<std::string, IncompletePackage>();
+  uint64_t checked_at = 0;
+};
+
 struct UndoOptions {
   std::string dsn;
-  UploadsFolder uploads = {};
+  restore::UploadsFolder uploads = {};
   std::set<uint64_t> changes;  // at least one
+  restore::GivenValues given = {};
   bool dry_run = false;
   // Gets the first plan, if there is something to write. Its error ends the undo.
   std::function<Status(const UndoReport&)> confirm = {};

@@ -4,13 +4,14 @@
 #include <algorithm>
 
 #include "tools/common/sql/row_item.h"
-#include "tools/restore/plan/item_versions.h"
+#include "tools/restore/changes/capture_wait.h"
 
 namespace kembar::changes {
 namespace {
 
 using capture::TableRecord;
 using capture::TableShape;
+using restore::ItemOfKey, restore::PayloadOf, restore::TableHistory, restore::UnknownValue;
 
 // The undo gives it its hint.
 Status CannotKnow(Msg why) { return {Code::kPrecondition, std::move(why)}; }
@@ -45,48 +46,10 @@ void NoteOrigin(const Version& version, const Transaction& change, RowOrigin* or
   if (origin->before != 0) return;
   origin->package = version.package;
   origin->before = change.before.index;
-  origin->changed_us = change.end.time_us;
-}
-
-std::string ItemOfKey(const TableName& table, const sql::RowKey& key) {
-  return RowItem(table, std::vector<std::string_view>(key.begin(), key.end()));
+  origin->held = {change.before.index, change.end.time_us};
 }
 
 }  // namespace
-
-Status UnknownValue(const TableName& table, const std::string& column) {
-  return CannotKnow(Msg("a migration has changed the column {}, so its right value is unknown",
-                        {table.Display() + "." + column}));
-}
-
-const ExactFit* UndoHistory::FitFrom(const TableRecord& record) {
-  const auto [known, is_new] = fits_.try_emplace(record.index);
-  if (is_new) {
-    restore::TableEvolution evolution = lineage_.Follow({*record.shape, record.index}, present_);
-    if (!evolution.empty()) known->second.emplace(std::move(evolution));
-  }
-  return known->second ? &*known->second : nullptr;
-}
-
-Result<UndoHistory::Fitted> UndoHistory::Fit(const Version& version, uint64_t until) {
-  Fitted fitted;
-  ASSIGN_OR_RETURN(fitted.logged, capture::DecodeRow(version.payload).Prepend(version.Which()));
-  const TableRecord* const record = lineage_.history().RecordOfRow(
-      ParseItem(version.item).table, fitted.logged.columns, version.index, until);
-  if (record == nullptr)
-    return CannotKnow(Msg("the log does not describe the columns of {}", {version.Which()}));
-  fitted.fit = FitFrom(*record);
-  if (fitted.fit == nullptr) return fitted;
-  static_cast<ExactRow&>(fitted) = fitted.fit->Apply(fitted.logged);
-  // Another server may have written floating-point numbers with other digits.
-  const TableShape& today = fitted.fit->today();
-  if (IsOneTable(fitted.fit->first(), today) || !floats_.Concerns(today.name)) return fitted;
-  Version anew{.item = RowPrefix(today.name) + ParseItem(version.item).key,
-               .payload = PayloadOf(fitted.row)};
-  RETURN_IF_ERROR(floats_.Rewrite({&anew, 1}));
-  ASSIGN_OR_RETURN(fitted.row, capture::DecodeRow(anew.payload));
-  return fitted;
-}
 
 // Without its copy, the log may lack a row or its last version. An update then looks like an
 // insert.
@@ -103,16 +66,18 @@ Status UndoHistory::CheckCopied(const TableName& table, const Transaction& chang
   return CannotKnow(Msg("the log had no complete copy of {} at that time", {table.Display()}));
 }
 
-Status UndoHistory::CheckEarlier(const Version& before, const Fitted& fitted) {
+Status UndoHistory::CheckEarlier(const Version& before, const FittedRow& fitted) {
   const ItemName name = ParseItem(before.item);
-  if (fitted.fit == nullptr)
+  if (fitted.path == nullptr)
     return CannotKnow(Msg("the database has no table {} any more", {name.table.Display()}));
-  const TableShape& today = fitted.fit->today();
+  if (fitted.path->evolution().front().index == 0)
+    return CannotKnow(Msg("the log does not describe the columns of {}", {before.Which()}));
+  const TableShape& today = fitted.path->today();
   for (const std::string& column : today.key) {
-    if (fitted.fit->keeps_key() && !fitted.row.Text(column))
+    if (fitted.path->keeps_key() && !fitted.row.Text(column))
       return UnknownValue(today.name, column);
   }
-  if (!fitted.fit->keeps_key() ||
+  if (!fitted.path->keeps_key() ||
       (today.key.empty()
            ? !ParseKeylessKey(name.key)
            : ParseItem(sql::ItemByKey(today, fitted.row).value_or("")).key != name.key))
@@ -126,21 +91,22 @@ Status UndoHistory::CheckEarlier(const Version& before, const Fitted& fitted) {
 }
 
 // An unknown value does no harm in a column that the change has left as it was.
-Status UndoHistory::CheckUpdate(const Fitted& before, const Fitted& after) {
-  const TableName& table = before.fit->today().name;
-  if (after.fit == nullptr || after.fit->today().name != table)
+Status UndoHistory::CheckUpdate(const FittedRow& before, const FittedRow& after) {
+  const TableName& table = before.path->today().name;
+  if (after.path == nullptr || after.path->today().name != table)
     return CannotKnow(Msg("the log had no complete copy of {} at that time", {table.Display()}));
   capture::FitNotes notes;
   std::optional<capture::Row> carried;
-  if (before.fit != after.fit)
-    carried = capture::RowFit(before.fit->first(), after.fit->first()).Apply(before.logged, &notes);
+  if (before.path != after.path)
+    carried =
+        capture::RowFit(before.path->first(), after.path->first()).Apply(before.logged, &notes);
   const capture::Row& was = carried ? *carried : before.logged;
   for (size_t i = 0; i < after.logged.columns.size(); ++i) {
     const std::string& column = after.logged.columns[i];
     if (!notes.unknown.contains(column) && was.Text(column) == after.logged.values[i]) continue;
-    const std::string* const name = after.fit->NameToday(column);
-    if (after.fit->IsDropped(column)) {
-      dropped_.insert(table.Display() + "." + column);
+    const std::string* const name = after.path->NameToday(column);
+    if (after.path->IsDropped(column)) {
+      account_.NoteLost(*after.path, column, read_.index);
     } else if (name == nullptr || before.row.Find(*name) == nullptr ||
                after.row.Find(*name) == nullptr) {
       return UnknownValue(table, name != nullptr ? *name : column);
@@ -149,56 +115,62 @@ Status UndoHistory::CheckUpdate(const Fitted& before, const Fitted& after) {
   return {};
 }
 
-Status UndoHistory::TrackTable(const ExactFit* fit) {
-  if (!checked_.insert(fit).second) return {};
-  const TableShape& today = fit->today();
+Status UndoHistory::TrackTable(const MigrationPath* path) {
+  if (!checked_.insert(path).second) return {};
+  const TableShape& today = path->today();
   const TableShape* const logged = lineage_.history().ShapeAt(today.name);
-  if (!lineage_.IsWhole(today.name) || !logged->HasFormOf(today)) {
+  if (!lineage_.IsWhole(today.name) || !logged->HasFormOf(present().tables.at(today.name))) {
     return {Code::kUnavailable,
             Msg("the agent has not finished its copy of {}", {today.name.Display()}),
             Msg("try again when kembarctl status says Safe")};
   }
-  for (const restore::TableStage& stage : fit->evolution()) {
+  for (const restore::TableStage& stage : path->evolution()) {
     for (const TableName& name : lineage_.history().NamesOf(IdOf(stage.shape)))
       names_[name].insert(today.name);
   }
-  tables_.try_emplace(today.name);
+  HistoryOf(today);
   return {};
 }
 
-Result<KeyHistory*> UndoHistory::Track(const Fitted& fitted, const Version& version) {
-  const TableShape& today = fitted.fit->today();
-  KeyHistory& history = tables_.at(today.name).keys[ParseItem(version.item).key];
+Result<KeyHistory*> UndoHistory::Track(const FittedRow& fitted, const Version& version) {
+  const TableShape& today = fitted.path->today();
+  KeyHistory& history = HistoryOf(today).keys[ParseItem(version.item).key];
   if (history.key.empty()) {
     ASSIGN_OR_RETURN(history.key, sql::KeyOf(fitted.row, today.key));
   }
   return &history;
 }
 
-// A deletion has no payload, so this also notes the name under which the log has these rows.
-EqualRowsHistory* UndoHistory::TrackedEqual(const Fitted& fitted, const KeylessKey& key) {
-  const auto table = fitted.fit == nullptr ? tables_.end() : tables_.find(fitted.fit->today().name);
-  if (table == tables_.end()) return nullptr;
-  const auto found = table->second.equal_rows.find(capture::StoredDigest(PayloadOf(fitted.row)));
-  if (found == table->second.equal_rows.end()) return nullptr;
-  return equal_rows_[{fitted.fit->first().name, key.digest}] = &found->second;
+TableHistory* UndoHistory::TrackedTable(const TableName& today) {
+  const auto found = tables_.lower_bound({today, {}});
+  return found == tables_.end() || found->first.first != today ? nullptr : &found->second;
 }
 
-KeyHistory* UndoHistory::Tracked(const ExactFit* fit, const std::string& key) {
-  const auto table = fit == nullptr ? tables_.end() : tables_.find(fit->today().name);
-  if (table == tables_.end()) return nullptr;
-  const auto found = table->second.keys.find(key);
-  return found == table->second.keys.end() ? nullptr : &found->second;
+// A deletion has no payload, so this also notes the name under which the log has these rows.
+EqualRowsHistory* UndoHistory::TrackedEqual(const FittedRow& fitted, const KeylessKey& key) {
+  TableHistory* const table =
+      fitted.path == nullptr ? nullptr : TrackedTable(fitted.path->today().name);
+  if (table == nullptr) return nullptr;
+  const auto found = table->equal_rows.find(capture::StoredDigest(PayloadOf(fitted.row)));
+  if (found == table->equal_rows.end()) return nullptr;
+  return equal_rows_[{fitted.path->first().name, key.digest}] = &found->second;
+}
+
+KeyHistory* UndoHistory::Tracked(const MigrationPath* path, const std::string& key) {
+  TableHistory* const table = path == nullptr ? nullptr : TrackedTable(path->today().name);
+  if (table == nullptr) return nullptr;
+  const auto found = table->keys.find(key);
+  return found == table->keys.end() ? nullptr : &found->second;
 }
 
 Status UndoHistory::TakeInserted(const Version& after) {
   ItemName name = ParseItem(after.item);
   if (names_.contains(name.table)) {
-    ASSIGN_OR_RETURN(const Fitted fitted, Fit(after, after.index));
-    if (KeyHistory* const history = Tracked(fitted.fit, name.key)) {
+    ASSIGN_OR_RETURN(const FittedRow fitted, fitter_->Fit(after, after.index));
+    if (KeyHistory* const history = Tracked(fitted.path, name.key)) {
       const bool refills = history->undo.is_waiting();
-      if (refills && !fitted.notes.unknown.empty())
-        return UnknownValue(fitted.fit->today().name, *fitted.notes.unknown.begin());
+      if (refills && !fitted.unknown.empty())
+        return UnknownValue(fitted.path->today().name, *fitted.unknown.begin());
       history->undo.TakeChosen(nullptr, &fitted.row);
       history->last_package = after.package;
       if (refills) return {};
@@ -212,19 +184,18 @@ Status UndoHistory::TakeInserted(const Version& after) {
   return {};
 }
 
-Status UndoHistory::TakeDeleted(const Version& version, const Fitted& before,
+Status UndoHistory::TakeDeleted(const Version& version, FittedRow* before,
                                 const Transaction& change) {
-  const TableShape& table = before.fit->today();
-  if (!before.notes.unknown.empty()) return UnknownValue(table.name, *before.notes.unknown.begin());
-  for (const std::string& column : before.notes.dropped)
-    dropped_.insert(table.name.Display() + "." + column);
-  TableHistory& rows = tables_.at(table.name);
-  rows.columns.insert(before.row.columns.begin(), before.row.columns.end());
+  const TableShape& table = before->path->today();
+  RETURN_IF_ERROR(fitter_->Complete(before));
+  account_.NoteWhole(*before, change.before.index);
+  TableHistory& rows = HistoryOf(table);
+  rows.columns.insert_range(before->row.columns);
   const std::optional<KeylessKey> key = ParseKeylessKey(ParseItem(version.item).key);
   if (!table.key.empty() || !key) return {};
-  const std::string payload = PayloadOf(before.row);
+  const std::string payload = PayloadOf(before->row);
   EqualRowsHistory& equal = rows.equal_rows[capture::StoredDigest(payload)];
-  equal_rows_[{before.fit->first().name, key->digest}] = &equal;
+  equal_rows_[{before->path->first().name, key->digest}] = &equal;
   equal.payload = payload;
   equal.undo.TakeChosenDeletion(key->n);
   equal.highest = std::max(equal.highest, key->n);
@@ -236,21 +207,21 @@ Status UndoHistory::TakeChanged(const ChangedKey& key, const Transaction& change
   if (key.before == nullptr && key.after == nullptr)
     return CannotKnow(Msg("the log lacks the earlier version of {}", {key.last->item}));
   if (key.before == nullptr) return TakeInserted(*key.after);
-  ASSIGN_OR_RETURN(const Fitted before, Fit(*key.before, change.before.index));
+  ASSIGN_OR_RETURN(FittedRow before, fitter_->Fit(*key.before, change.before.index));
   RETURN_IF_ERROR(CheckEarlier(*key.before, before));
-  RETURN_IF_ERROR(TrackTable(before.fit));
-  if (key.after == nullptr) RETURN_IF_ERROR(TakeDeleted(*key.before, before, change));
-  if (before.fit->today().key.empty()) return {};
+  RETURN_IF_ERROR(TrackTable(before.path));
+  if (key.after == nullptr) RETURN_IF_ERROR(TakeDeleted(*key.before, &before, change));
+  if (before.path->today().key.empty()) return {};
   ASSIGN_OR_RETURN(KeyHistory* const history, Track(before, *key.before));
   NoteOrigin(*key.before, change, history);
   history->last_package = key.last->package;
   history->index = key.last->index;
-  std::set<std::string>& columns = tables_.at(before.fit->today().name).columns;
+  std::set<std::string>& columns = HistoryOf(before.path->today()).columns;
   if (key.after == nullptr) {
     history->undo.TakeChosen(&before.row, nullptr);
     return {};
   }
-  ASSIGN_OR_RETURN(const Fitted after, Fit(*key.after, key.after->index));
+  ASSIGN_OR_RETURN(const FittedRow after, fitter_->Fit(*key.after, key.after->index));
   RETURN_IF_ERROR(CheckUpdate(before, after));
   for (size_t i = 0; i < after.row.columns.size(); ++i) {
     const std::string& column = after.row.columns[i];
@@ -302,6 +273,7 @@ Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::F
   Status taken = CheckRecorded(lineage_.history(), change);
   if (taken.ok()) taken = ForEachChangedKey(log_, change, take);
   read_ = change.end;
+  recovery_points_.insert(recovery_points_.begin() + 1, change.before.index);
   return taken.Prepend(Msg("cannot undo change {}", {change.end.index}));
 }
 
@@ -310,11 +282,11 @@ Status UndoHistory::FollowNewKeys(const Reinsertions& reinsertions) {
   for (const restore::ReinsertedRow& pair : reinsertions.reinserted) {
     const ItemName was = ParseItem(pair.deleted.item), name = ParseItem(pair.inserted.item);
     if (!names_.contains(name.table)) continue;
-    ASSIGN_OR_RETURN(const Fitted fitted, Fit(pair.inserted, pair.inserted.index));
-    if (Tracked(fitted.fit, was.key) == nullptr || Tracked(fitted.fit, name.key) != nullptr)
+    ASSIGN_OR_RETURN(const FittedRow fitted, fitter_->Fit(pair.inserted, pair.inserted.index));
+    if (Tracked(fitted.path, was.key) == nullptr || Tracked(fitted.path, name.key) != nullptr)
       continue;
-    const TableShape& today = fitted.fit->today();
-    std::map<std::string, KeyHistory>& keys = tables_.at(today.name).keys;
+    const TableShape& today = fitted.path->today();
+    std::map<std::string, KeyHistory>& keys = HistoryOf(today).keys;
     KeyHistory& history = keys[name.key] = std::move(keys.extract(was.key).mapped());
     ASSIGN_OR_RETURN(history.key, sql::KeyOf(fitted.row, today.key));
   }
@@ -336,10 +308,10 @@ Status UndoHistory::TakeOthers(const std::map<std::string, Version>& rows,
     const ItemName name = ParseItem(item);
     const std::optional<KeylessKey> keyless = ParseKeylessKey(name.key);
     if (!row.deleted) {
-      ASSIGN_OR_RETURN(const Fitted fitted, Fit(row, other.end.index));
+      ASSIGN_OR_RETURN(const FittedRow fitted, fitter_->Fit(row, other.end.index));
       if (EqualRowsHistory* const equal = keyless ? TrackedEqual(fitted, *keyless) : nullptr)
         equal->undo.TakePresent(keyless->n);
-      KeyHistory* const history = Tracked(fitted.fit, name.key);
+      KeyHistory* const history = Tracked(fitted.path, name.key);
       if (history == nullptr) continue;
       history->undo.TakeOther(&fitted.row, other.is_change ? other.end.index : 0);
       if (std::exchange(history->last_package, row.package) != row.package)
@@ -354,7 +326,7 @@ Status UndoHistory::TakeOthers(const std::map<std::string, Version>& rows,
       equal_rows_.at({name.table, keyless->digest})->undo.TakeOtherDeletion(keyless->n);
     const auto records = lineage_.history().Current(name.table, row.index);
     KeyHistory* const history =
-        records.empty() ? nullptr : Tracked(FitFrom(records.back()), name.key);
+        records.empty() ? nullptr : Tracked(fitter_->PathFrom(records.back()), name.key);
     if (history != nullptr) history->undo.TakeOther(nullptr);
   }
   return {};
@@ -372,7 +344,8 @@ Status UndoHistory::Follow(uint64_t until) {
     const ItemName name = ParseItem(row.item);
     const auto tables = names_.find(name.table);
     const auto has_key = [&](const TableName& one) {
-      return tables_.at(one).keys.contains(name.key) || !tables_.at(one).equal_rows.empty();
+      const TableHistory* const table = TrackedTable(one);
+      return table->keys.contains(name.key) || !table->equal_rows.empty();
     };
     if (tables == names_.end() || std::ranges::none_of(tables->second, has_key)) return;
     // A copy may put a row into its new package before it deletes it from the old one.
@@ -388,14 +361,26 @@ Status UndoHistory::Follow(uint64_t until) {
   return ScanTransactions(log_, scan);
 }
 
+Status UndoHistory::FollowLog() {
+  ASSIGN_OR_RETURN(const TransactionBoundary newest, history::FindBoundary(log_, {}, ""));
+  RETURN_IF_ERROR(connection_->Execute("BEGIN READ ONLY"));
+  RETURN_IF_ERROR(Follow(newest.index));
+  return connection_->Execute("ROLLBACK");
+}
+
+Status UndoHistory::CatchUp() {
+  RETURN_IF_ERROR(AwaitCapture(handle_, log_, connection_));
+  return FollowLog();
+}
+
 Result<bool> UndoHistory::Existed(const TableName& table, const sql::RowKey& key,
                                   const RowOrigin& child) {
   if (!evolutions_.contains(child.before))
-    evolutions_[child.before] = lineage_.FollowAll(child.before, present_);
+    evolutions_[child.before] = lineage_.FollowAll(child.before, present().tables);
   const std::vector<restore::TableEvolution>& evolutions = evolutions_.at(child.before);
   const auto evolution = std::ranges::find(
       evolutions, table, [](const restore::TableEvolution& one) { return one.back().shape.name; });
-  if (evolution == evolutions.end() || !ExactFit(*evolution).keeps_key()) return true;
+  if (evolution == evolutions.end() || !MigrationPath(*evolution).keeps_key()) return true;
   const std::string item = ItemOfKey(evolution->front().shape.name, key);
   if (existed_.contains({item, child.before})) return existed_.at({item, child.before});
   const v1::AsOf then = history::AtIndex(child.before);
@@ -414,9 +399,9 @@ Result<bool> UndoHistory::IsReplaced(const TableName& table, const sql::RowKey& 
                                      uint64_t boundary) {
   const std::string item = ItemOfKey(table, key);
   if (!ended_.contains(std::hash<std::string>()(item))) return false;
-  if (const auto rows = tables_.find(table); rows != tables_.end()) {
-    const auto own = rows->second.keys.find(ParseItem(item).key);
-    if (own != rows->second.keys.end() && own->second.undo.was_deleted()) return false;
+  if (const TableHistory* const rows = TrackedTable(table)) {
+    const auto own = rows->keys.find(ParseItem(item).key);
+    if (own != rows->keys.end() && own->second.undo.was_deleted()) return false;
   }
   ASSIGN_OR_RETURN(auto items, restore::ListVersions(log_, "", item, {}, false));
   const restore::ItemVersions& versions = items[item];

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/repair/dependents.h"
 
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -77,57 +76,6 @@ Result<std::vector<history::Version>> FindDependents(history::LogReader* log,
     rows = std::move(children);
   }
   return all;
-}
-
-Result<std::vector<InheritedRow>> FindInherited(history::LogReader* log,
-                                                const history::CapturedDatabase& captured,
-                                                const postgres::Heirs& heirs, uint64_t index,
-                                                const std::string& package,
-                                                const std::vector<history::Version>& rows) {
-  std::vector<InheritedRow> found;
-  std::map<TableName, capture::TableShape> shapes = captured.tables;
-  std::set<TableName> inheriting;
-  for (const auto& [parent, children] : heirs) {
-    for (const TableName& child : children) {
-      const auto logged = captured.tables.find(child);
-      if (logged == captured.tables.end()) continue;
-      if (logged->second.root != child || !logged->second.inherits.empty()) continue;
-      shapes.at(child).inherits.push_back(parent);
-      inheriting.insert(child);
-    }
-  }
-  if (inheriting.empty() || captured.mapping.empty()) return found;
-  ASSIGN_OR_RETURN(const mapping::Mapping mapping,
-                   mapping::Mapping::Parse(captured.mapping, "mapping"));
-  mapping::PackageIndex packages(&mapping);
-  packages.NotePackage(package);
-  // A row gets its package from its parent, so the tables are read parents first.
-  std::multimap<size_t, capture::TableShape> by_rank;
-  for (const auto& [name, shape] : shapes) {
-    packages.Learn(shape);
-    const size_t rank = mapping.Rank(mapping.RuleTable(shape));
-    if (rank != mapping::Mapping::kUnmapped) by_rank.emplace(rank, shape);
-  }
-  for (const history::Version& row : rows) packages.Set(row.item, package);
-  for (const auto& ranked : by_rank) {
-    const capture::TableShape& shape = ranked.second;
-    // The rows below an inherited one have no package either.
-    if (found.empty() && !inheriting.contains(shape.name)) continue;
-    const history::ListQuery query{.package = kNoPackage,
-                                   .item_prefix = RowPrefix(shape.name),
-                                   .as_of = history::AtIndex(index),
-                                   .in_log_order = true};
-    RETURN_IF_ERROR(log->List(query, [&](history::Version version) -> Status {
-      ASSIGN_OR_RETURN(const capture::Row row,
-                       capture::DecodeRow(version.payload).Prepend(version.Which()));
-      mapping::Placement place = packages.Place(shape, version.item, row);
-      if (place.package != package) return {};
-      packages.Set(version.item, package);
-      found.push_back({std::move(version), std::move(place)});
-      return {};
-    }));
-  }
-  return found;
 }
 
 }  // namespace kembar::restore

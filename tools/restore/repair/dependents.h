@@ -9,9 +9,7 @@
 #include <vector>
 
 #include "tools/common/history/captured.h"
-#include "tools/common/mapping/mapping.h"
 #include "tools/common/postgres/foreign_keys.h"
-#include "tools/common/postgres/heirs.h"
 #include "tools/restore/repair/lineage.h"
 
 namespace kembar::restore {
@@ -23,17 +21,5 @@ Result<std::vector<history::Version>> FindDependents(history::LogReader* log,
                                                      const std::vector<postgres::ForeignKey>& keys,
                                                      uint64_t index,
                                                      std::vector<history::Version> rows);
-
-struct InheritedRow {
-  history::Version version;
-  mapping::Placement place;  // with the files that the row needs
-};
-// Finds the rows of `package` that the log holds without a package as of `index`, because their
-// table inherits from one of the mapping. Earlier agents recorded them so. `rows` are the others.
-Result<std::vector<InheritedRow>> FindInherited(history::LogReader* log,
-                                                const history::CapturedDatabase& captured,
-                                                const postgres::Heirs& heirs, uint64_t index,
-                                                const std::string& package,
-                                                const std::vector<history::Version>& rows);
 
 }  // namespace kembar::restore

@@ -257,15 +257,6 @@ std::vector<TableEvolution> Lineage::FollowAll(uint64_t index, const TableShapes
   return evolutions;
 }
 
-uint64_t Lineage::EndOf(const TableStage& stage) const {
-  std::set<uint64_t> indexes;
-  for (const TableRecord& record : history_.Of(stage.shape.name)) indexes.insert(record.index);
-  for (const TableRecord* record : history_.RecordsOf(IdOf(stage.shape)))
-    indexes.insert(record->index);
-  const auto next = indexes.upper_bound(stage.index);
-  return next == indexes.end() ? 0 : *next;
-}
-
 bool Lineage::IsWhole(const TableName& table) const {
   return history_.LastCopy(table) != nullptr && history_.OpenMark(table) == nullptr;
 }

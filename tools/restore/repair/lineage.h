@@ -60,8 +60,6 @@ class Lineage {
   TableEvolution Follow(const TableStage& first, const TableShapes& present) const;
   // The evolutions of all tables that the log had at `index`, and that are not gone.
   std::vector<TableEvolution> FollowAll(uint64_t index, const TableShapes& present) const;
-  // The record with which the stage began to change; 0: there is none.
-  uint64_t EndOf(const TableStage& stage) const;
   // Whether the log has all rows of a table with this name now.
   bool IsWhole(const TableName& table) const;
 

@@ -299,7 +299,7 @@ Result<std::map<std::string, Successor>> FindSuccessors(
 
 Result<std::map<std::string, Successor>> FollowSuccessors(history::LogReader* log,
                                                           const SuccessorSearch& search,
-                                                          RowHistories* wanted, RowRules* rules) {
+                                                          WantedRows* wanted) {
   const std::string& package = search.package;
   std::map<std::string, Successor> left;
   const auto follow = [&](const std::string& holder, const auto& items) -> Status {
@@ -313,20 +313,17 @@ Result<std::map<std::string, Successor>> FollowSuccessors(history::LogReader* lo
       }
       if (next.referenced || search.also.contains(ParseItem(item).table)) continue;
       if (next.doubtful) left[item] = next;
-      RowHistory row = std::move(wanted->extract(item).mapped());
+      WantedRow row = std::move(wanted->extract(item).mapped());
       row.put.item = next.item;
       row.put.payload = ReplaceKey(row.put.payload, next.key_column, ParseItem(next.item).key);
       row.put.sha256 = capture::StoredDigest(row.put.payload);
-      row.digests = {row.put.sha256};
       wanted->try_emplace(next.item, std::move(row));
-      rules->changed_later.insert(next.item);
-      if (rules->dependents.erase(item) != 0) rules->dependents[next.item] = package;
     }
     return {};
   };
   std::set<TableName> tables;  // of the dependents that have changed since
   for (const auto& [item, row] : *wanted) {
-    if (rules->dependents.contains(item) && row.until != UINT64_MAX)
+    if (row.owner && row.put.package == kNoPackage && row.Until())
       tables.insert(ParseItem(item).table);
   }
   for (const TableName& table : tables) {

@@ -19,7 +19,7 @@
 #include "tools/common/history/captured.h"
 #include "tools/common/mapping/mapping.h"
 #include "tools/common/postgres/foreign_keys.h"
-#include "tools/restore/repair/repair.h"
+#include "tools/restore/repair/earlier_state.h"
 
 namespace kembar::restore {
 
@@ -89,6 +89,6 @@ struct SuccessorSearch {
 // Returns the rows that stay away although their successor may not replace them.
 Result<std::map<std::string, Successor>> FollowSuccessors(history::LogReader* log,
                                                           const SuccessorSearch& search,
-                                                          RowHistories* wanted, RowRules* rules);
+                                                          WantedRows* wanted);
 
 }  // namespace kembar::restore

@@ -1,57 +1,88 @@
 // SPDX-License-Identifier: Apache-2.0
-// repair_plan.h — the rows of a repair, under the names that they have in today's tables.
+// repair_plan.h — compares a selection with the database in use, and plans the writes.
 //
-// Thread-safety: PlanRow uses the connection of its arguments. All else is pure.
+// One rule holds for values, rows and files: what is certain is planned, and the rest is named as a
+// conflict. A key is *taken* if its row was deleted and another has it now, or if the database's
+// row belongs to another package. Nothing comes back that would hang on a taken key or a foreign
+// file.
+//
+// Thread-safety: it only reads, inside the caller's transaction.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "tools/common/sql/sql.h"
-#include "tools/restore/repair/old_rows.h"
-#include "tools/restore/rows/float_text.h"
+#include "tools/restore/repair/file_planner.h"
+#include "tools/restore/repair/reference_checker.h"
+#include "tools/restore/rows/sequences.h"
 
 namespace kembar::restore {
 
-// A fitted row, and what has to be done with it.
-struct PlannedRow : OldRow {
-  std::string package, item;
-  std::string found_as;  // its name as ReadRows gives it; empty: its table or its key is not known
-  uint64_t index = 0, until = 0;  // it was so from the first record to the second
-  Digest sha256{};
-  sql::RowKey key;                   // empty: the table has no key
-  std::vector<std::string> columns;  // those that differ; empty: the database lacks the row
-  bool deleted = false;
-  bool renamed = false;  // a migration has given it another item
+struct TableRepair {
+  uint64_t inserted = 0, deleted = 0, unchanged = 0;
+  uint64_t updated = 0, values = 0;  // so many rows get so many earlier values
 
-  std::string NameOf(const std::string& column) const {
-    return table->name.Display() + "." + column;
-  }
+  uint64_t Written() const { return inserted + updated + deleted; }
 };
-Result<PlannedRow> PlanRow(OldRowFitter* old_rows, const FloatText& floats,
-                           const history::Version& logged, uint64_t until);
+struct RepairExample : NamedRow {  // without a column, the whole row comes back
+  capture::Value now = {}, earlier = {};
+};
+struct HeldRow : NamedRow {  // without a column, the whole row stays away
+  Obstacle obstacle = {};
+  bool is_taken = false;  // something else has its own key or number
+};
+// A row of the database that a restore updates or deletes, or would with `overwrite`.
+struct ReplacedRow {
+  std::string package;
+  std::string item, found_as;  // its names in the log at the recovery point, and today
+  bool loses_work = false;     // it is written, and was no older state
+};
+struct RepairReport {
+  std::map<TableName, TableRepair> tables;
+  std::vector<RepairExample> examples;
+  std::vector<NamedRow> staying;           // values that were changed later
+  std::map<uint64_t, uint64_t> overtaken;  // of how many of these rows, by each later change
+  std::vector<HeldRow> held_back;
+  std::vector<NamedRow> taken;  // keys that other packages have, each with that package
+  std::vector<NamedRow> deleted_later;
+  std::vector<NamedRow> deleted_in_log;  // by the recovery point; the database keeps them
+  std::vector<ReplacedRow> replaced;
+  std::map<Misfit, MisfitRows> misfits;
+  FilesReport files;
+  bool refused = false;  // for its conflicts; it then plans nothing
+  // These are known only after the write.
+  std::vector<LowSequence> sequences;        // those that were raised
+  std::vector<std::string> lacking_objects;  // see AddLargeObjects
+  double locked_s = 0;
+  bool write_tried = false;      // a dry run has written its rows, and rolled them back
+  std::optional<Msg> not_tried;  // why it could not
 
-// In the middle of a migration the log has a row under several names. Its newest record counts.
-// Rows without a key may have become equal, so these get other numbers.
-void SettleRenamed(std::vector<PlannedRow>* rows);
+  TableRepair Total() const;
+  bool HasWork() const { return Total().Written() > 0 || !files.brought.empty(); }
+  bool HasConflict() const {
+    return !staying.empty() || !held_back.empty() || !files.newer.empty();
+  }
+  bool LeavesRows() const;  // whether rows stay away because their table is gone
+};
 
-// Returns prefixes of items that cover the rows of `table` with these values in `columns`. The node
-// searches all packages for each prefix, so for many rows it is faster to read the whole table.
-std::vector<std::string> PrefixesOf(const capture::TableShape& table,
-                                    const std::vector<std::string>& columns,
-                                    const std::set<sql::RowKey>& rows);
+enum class AtConflict : uint8_t {
+  kRefuse,
+  kWriteTheRest,
+  kOverwrite,  // only a restore can; what is still in the way stays as with kWriteTheRest
+};
 
-// kNotFound: a value is given for a column that these tables lack.
-Status CheckGivenColumns(GivenValues given, const TableShapes& tables);
-
-// Gives a hint to the errors of the server after which the same restore would fail again.
-Status WithAdviceFor(const std::string& sqlstate, const Status& error);
-// Whether a statement has failed because another session holds a lock.
-bool IsLockTrouble(const std::string& sqlstate);
-// Why this session cannot write now, whatever the rows are. Nothing: the error has another cause.
-std::optional<Msg> WhyCannotWrite(const std::string& sqlstate, const Status& error);
+struct RepairPlan {
+  std::vector<PlannedRow> rows;  // they point into the selection
+  RepairReport report;
+  uint64_t before = kNewestRecord;  // a record at which the database had the inserted rows
+};
+// Without a selection, it plans only the wanted files. kPrecondition: it needs values from a
+// person.
+Result<RepairPlan> PlanRepair(postgres::Connection* connection, Selection* selection,
+                              FilePlanner* files, AtConflict at_conflict);
 
 }  // namespace kembar::restore

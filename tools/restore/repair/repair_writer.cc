@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "tools/restore/repair/row_undo.h"
 #include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
@@ -91,7 +92,7 @@ using RowBatch = std::vector<const PlannedRow*>;
 std::vector<RowBatch> InBatches(const std::vector<PlannedRow>& rows) {
   constexpr size_t kBatchRows = 1'000, kBatchValues = 30'000, kBatchBytes = size_t{4} << 20;
   const auto form = [](const PlannedRow* row) {
-    return std::tie(row->table, row->deleted, row->columns, row->row.columns, row->fills.columns);
+    return std::tie(row->table, row->deleted, row->columns, row->row.columns);
   };
   const auto by_form = [&](const PlannedRow* a, const PlannedRow* b) { return form(a) < form(b); };
   struct Filling {
@@ -104,11 +105,9 @@ std::vector<RowBatch> InBatches(const std::vector<PlannedRow>& rows) {
     if (is_new) batches.emplace_back();
     Filling& filling = at->second;
     batches[filling.batch].push_back(&row);
-    filling.values += row.row.values.size() + row.fills.values.size();
-    for (const capture::Row* part : {&row.row, &row.fills}) {
-      for (const capture::Value& value : part->values)
-        filling.bytes += postgres::Text(value).size();
-    }
+    filling.values += row.row.values.size();
+    for (const capture::Value& value : row.row.values)
+      filling.bytes += postgres::Text(value).size();
     // DEFAULT VALUES makes only one row.
     if (filling.values == 0 || filling.values >= kBatchValues || filling.bytes >= kBatchBytes ||
         batches[filling.batch].size() >= kBatchRows)
@@ -132,15 +131,11 @@ std::string ParameterRows(size_t rows, size_t values) {
 
 Status InsertBatch(postgres::Connection* connection, const RowBatch& batch) {
   const PlannedRow& first = *batch.front();
-  std::vector<std::string> columns = first.row.columns;
-  columns.insert(columns.end(), first.fills.columns.begin(), first.fills.columns.end());
+  const std::vector<std::string>& columns = first.row.columns;
   const std::string sql = "INSERT INTO " + sql::CopyTarget(first.table->name, columns);
   if (columns.empty()) return connection->Execute(sql + " DEFAULT VALUES");
   std::vector<capture::ValueView> values;
-  for (const PlannedRow* const row : batch) {
-    values.insert(values.end(), row->row.values.begin(), row->row.values.end());
-    values.insert(values.end(), row->fills.values.begin(), row->fills.values.end());
-  }
+  for (const PlannedRow* const row : batch) values.append_range(row->row.values);
   return connection->Execute(
       sql + " OVERRIDING SYSTEM VALUE VALUES " + ParameterRows(batch.size(), values.size()),
       values);
@@ -198,7 +193,7 @@ Result<PlannedRow> TakeRowOut(postgres::Connection* connection, PlannedRow row) 
     ASSIGN_OR_RETURN(postgres::Rows had,
                      connection->Query("DELETE FROM ONLY " + postgres::QuoteTable(table.name) +
                                        " WHERE " + condition + returning));
-    if (!had.empty()) row.fills = {others, std::move(had.front())};
+    if (!had.empty()) row.row = WithValues(std::move(row.row), {others, had.front()});
     return {};
   };
   RETURN_IF_ERROR(sql::ForKeys(table.name, table.key, {&row.key, 1}, remove));
@@ -284,9 +279,11 @@ Status CheckBatch(postgres::Connection* connection, const RowBatch& batch) {
   };
   RETURN_IF_ERROR(sql::ForKeys(first.table->name, first.table->key, KeysOfBatch(batch), read));
   for (const PlannedRow* const row : batch) {
-    const size_t count = found.count(row->found_as);
-    if (row->deleted ? count == 0 : count == 1 && found.find(row->found_as)->second == row->sha256)
-      continue;
+    const size_t count = found.count(row->item);
+    const auto is_equal = [&] {
+      return found.find(row->item)->second == capture::StoredDigest(PayloadOf(row->row));
+    };
+    if (row->deleted ? count == 0 : count == 1 && is_equal()) continue;
     return {Code::kDiverged, Msg("{} is not as the log has it after writing it", {row->item}),
             Msg("a rule or a generated value of that table changes what is written")};
   }
@@ -362,6 +359,37 @@ Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connectio
     for (const auto& row : statements) RETURN_IF_ERROR(connection->Execute(postgres::Text(row[0])));
   }
   return lacking;
+}
+
+Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
+  // 23505, 23P01 and 23503: a unique, exclusion or foreign key violation. 42501: no privilege. The
+  // classes 22, 23 and 42: other errors of data, of constraints, and of names or syntax.
+  if (sqlstate == "23505" || sqlstate == "23P01")
+    return error.WithHint(
+        Msg("another row has this value now; change or delete that row in SPSE first"));
+  if (sqlstate == "23503")
+    return error.WithHint(
+        Msg("a row would refer to one that is missing; restore the table of that row first"));
+  if (!error.hint().empty()) return error;
+  if (sqlstate == "42501") return error.WithHint(Msg("connect as its owner"));
+  if (!sql::Contains({"22", "23", "42"}, sqlstate.substr(0, 2))) return error;
+  return error.WithHint(
+      Msg("today's table does not accept this row; restore postgres --as-of can write it into an "
+          "empty database"));
+}
+
+// 55P03 is a lock timeout, and 40P01 a deadlock. A lock that comes just after its timeout is
+// reported as a cancelled statement (57014).
+bool IsLockTrouble(const std::string& sqlstate) {
+  return sql::Contains({"55P03", "40P01", "57014"}, sqlstate);
+}
+
+std::optional<Msg> WhyCannotWrite(const std::string& sqlstate, const Status& error) {
+  if (sqlstate == "25006") return Msg("this database can only be read");
+  if (sqlstate == "42501" || error.code() == Code::kDenied)
+    return Msg("this role lacks the rights");
+  if (IsLockTrouble(sqlstate)) return Msg("these tables are in use");
+  return std::nullopt;
 }
 
 }  // namespace kembar::restore

@@ -8,12 +8,23 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "tools/restore/repair/repair_plan.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::restore {
+
+struct PlannedRow {
+  const capture::TableShape* table = nullptr;
+  std::string package, item;         // `item` is its name as ReadRows gives it
+  uint64_t index = 0;                // of the record that has it
+  sql::RowKey key;                   // empty: the table has no key
+  capture::Row row;                  // of an update, only `columns` and the key
+  std::vector<std::string> columns;  // those that are updated; empty: the database lacks the row
+  bool deleted = false;
+};
 
 struct TableLock {
   std::string statement;
@@ -35,5 +46,12 @@ Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connectio
                                                  history::LogReader* log,
                                                  const std::vector<PlannedRow>& rows,
                                                  const std::vector<uint64_t>& indexes);
+
+// Gives a hint to the errors of the server after which the same repair would fail again.
+Status WithAdviceFor(const std::string& sqlstate, const Status& error);
+// Whether a statement has failed because another session holds a lock.
+bool IsLockTrouble(const std::string& sqlstate);
+// Why this session cannot write now, whatever the rows are. Nothing: the error has another cause.
+std::optional<Msg> WhyCannotWrite(const std::string& sqlstate, const Status& error);
 
 }  // namespace kembar::restore

@@ -2,24 +2,19 @@
 // replaced_work.h — what a repair overwrites. Its target is in use, and keeps all later work that
 // the repair does not replace (docs/reference/losses.md).
 //
-// Pure, apart from what the log answers.
+// Pure.
 #pragma once
 
 #include <vector>
 
 #include "tools/restore/plan/restore_plan.h"
-#include "tools/restore/repair/repair.h"
+#include "tools/restore/repair/repair_plan.h"
 
 namespace kembar::restore {
 
-struct ReplacedByRepair {
-  std::vector<ReplacedRow> rows = {};
-  std::vector<const files::PlacedDocument*> files = {};  // each in the place of another content
-};
-
-// Makes the plan's loss kLaterWork that of this repair. The repair is done, so what cannot be read
-// from the log is kUncounted, and no error.
-void CountOnlyReplaced(history::LogReader* log, const PlanRequest& request,
-                       const ReplacedByRepair& replaced, RestorePlan* plan);
+// Makes the plan's loss kLaterWork that of these rows, and of the files that have taken the place
+// of another content.
+void CountOnlyReplaced(const PlanRequest& request, const std::vector<ReplacedRow>& rows,
+                       const std::vector<const files::PlacedDocument*>& files, RestorePlan* plan);
 
 }  // namespace kembar::restore

@@ -90,7 +90,7 @@ Status DropLiving(history::LogReader* log, std::set<std::string>* items) {
 
 Result<UnrestoredRows> FindUnrestoredRows(client::NodeStubs* node, const std::string& log_name,
                                           history::LogReader* log, const std::string& source,
-                                          const RowHistories& wanted,
+                                          const WantedRows& wanted,
                                           std::vector<history::Version> deletions) {
   std::ranges::sort(deletions, {}, &history::Version::index);
   std::set<std::string> own, keys;

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/restore/repair/repair.h"
+#include "tools/restore/repair/earlier_state.h"
 
 namespace kembar::restore {
 
@@ -24,7 +24,7 @@ struct UnrestoredRows {
 // `deletions` are those of the package's rows among `wanted`.
 Result<UnrestoredRows> FindUnrestoredRows(client::NodeStubs* node, const std::string& log_name,
                                           history::LogReader* log, const std::string& source,
-                                          const RowHistories& wanted,
+                                          const WantedRows& wanted,
                                           std::vector<history::Version> deletions);
 
 }  // namespace kembar::restore

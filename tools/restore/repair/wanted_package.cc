@@ -13,17 +13,14 @@
 #include "replicator/schema/other_data.h"
 #include "replicator/schema/percent.h"
 #include "replicator/text/texts.h"
-#include "tools/common/client/ignored.h"
 #include "tools/common/client/needs.h"
-#include "tools/common/incidents/expiry.h"
-#include "tools/common/mapping/mapping.h"
 #include "tools/common/settings/application.h"
 #include "tools/common/sql/sql.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/remote_plan.h"
 #include "tools/restore/repair/deletion.h"
 #include "tools/restore/repair/dependents.h"
-#include "tools/restore/repair/package_history.h"
+#include "tools/restore/repair/own_deletions.h"
 
 namespace kembar::restore {
 namespace {
@@ -61,7 +58,7 @@ class PackageHistoryReader {
     std::ranges::sort(all, std::greater{}, &Version::index);
     if (!all.empty() && !all.front().deleted) return all;
     if (!all.empty()) {
-      ASSIGN_OR_RETURN(const auto moves, FindMoves({{all.front().index, item}}));
+      ASSIGN_OR_RETURN(const auto moves, FindMoves(&log_, {{all.front().index, item}}));
       if (moves.empty()) return all;
     }
     ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, "", item, {}, true));
@@ -90,50 +87,9 @@ class PackageHistoryReader {
     return rows;
   }
 
-  // What was deleted last among the package's own `items`, as of `as_of`. It drops what is no loss:
-  // reinserted rows, moves to other packages, migrations, and accepted clean-ups. Those come last,
-  // because other real losses around them make them count. DiscountMigrations sets `unseen`.
-  Result<std::optional<Deletion>> OwnDeletion(const std::map<std::string, Versions>& items,
-                                              const v1::AsOf& as_of) {
-    std::vector<ItemChange> changes;
-    std::map<uint64_t, std::string> deleted;
-    for (const auto& [item, versions] : items) {
-      if (!IsDocument(item) && !IsRowItem(item)) continue;
-      if (versions.front().deleted) deleted[versions.front().index] = item;
-      for (const Version& version : versions) {
-        if (!version.deleted) changes.push_back({item, version.index, version.time_us, false});
-      }
-    }
-    ASSIGN_OR_RETURN(const auto successors, FindSuccessors(&log_, package_, items, as_of));
-    std::erase_if(deleted, [&](const auto& one) { return successors.contains(one.second); });
-    std::erase_if(changes, [&](const auto& one) { return successors.contains(one.item); });
-    if (deleted.empty()) return std::optional<Deletion>();
-    ASSIGN_OR_RETURN(const auto moves, FindMoves(deleted));
-    ASSIGN_OR_RETURN(const auto rewrites, ReadRewrites(node_.get(), name_, package_, as_of));
-    for (const auto& [index, item] : deleted) {
-      const Versions& versions = items.at(item);
-      const auto move = moves.find(index);
-      if (move == moves.end()) {
-        changes.push_back({item, index, versions[0].time_us, true});
-      } else if (move->second.package() == kNoPackage) {
-        ASSIGN_OR_RETURN(const auto end, EndOutside(versions, move->second, as_of));
-        if (end) changes.push_back(*end);
-      }
-    }
-    RETURN_IF_ERROR(DiscountMigrations(&log_, package_, rewrites, as_of, &changes));
-    std::vector<Version> deletions;
-    for (const ItemChange& one : changes) {
-      if (one.deleted)
-        deletions.push_back({package_, one.item, one.index, one.time_us, true, {}, {}});
-    }
-    ASSIGN_OR_RETURN(const auto expired,
-                     incidents::FindExpiredRows(&log_, deletions, kDeletionGapUs));
-    std::erase_if(changes,
-                  [&](const auto& one) { return one.deleted && expired.contains(one.item); });
-    unseen_.clear();
-    std::ranges::copy_if(changes, std::back_inserter(unseen_), &ItemChange::unseen);
-    ASSIGN_OR_RETURN(const std::string own_row, OwnRow(as_of));
-    return LastDeletion(std::move(changes), own_row);
+  Result<OwnDeletions> Deletions(const std::map<std::string, Versions>& items,
+                                 const v1::AsOf& as_of) {
+    return FindOwnDeletions(&log_, package_, items, as_of);
   }
 
   // The deletions of what the package still needs outside itself.
@@ -171,88 +127,20 @@ class PackageHistoryReader {
     return FindUnrestoredRows(node_.get(), name_, &log_, source, wanted.rows, std::move(deletions));
   }
 
-  // Rows that lost their reference to the package when it was deleted (ON DELETE SET NULL), each
-  // with the hash of what it then became. OwnDeletion counts them as deleted.
-  const std::map<std::string, Digest>& detached() const { return detached_; }
-  // The deleted rows that OwnDeletion has found to be ItemChange::unseen, however long ago.
-  const std::vector<ItemChange>& unseen() const { return unseen_; }
-
  private:
-  // An item moves by a deletion that the next record follows with the same item in another package.
-  // Returns these next records, by the index of the deletion.
-  Result<std::map<uint64_t, v1::Record>> FindMoves(const std::map<uint64_t, std::string>& deleted) {
-    constexpr uint64_t kReadAcross = 16;
-    std::map<uint64_t, v1::Record> moves;
-    const auto take = [&](const v1::Record& record) {
-      const auto before = deleted.find(record.index() - 1);
-      if (before != deleted.end() && before->second == record.item() &&
-          record.kind() == v1::RECORD_KIND_PUT && client::IsCountedItem(record)) {
-        moves[before->first] = record;
-      }
-      return true;
-    };
-    for (auto at = deleted.begin(); at != deleted.end();) {
-      auto request = client::RequestFor<v1::ReadRequest>(name_);
-      request.set_from(at->first);
-      request.set_to(at->first + 1);
-      for (; at != deleted.end() && at->first <= request.to() + kReadAcross; ++at) {
-        request.set_to(at->first + 1);
-      }
-      RETURN_IF_ERROR(client::ReadRecords(node_.get(), request, client::Deadline::Never(), take));
-    }
-    return moves;
-  }
-
-  // An item that has left for "-" counts as deleted if it was deleted there, or if it was changed
-  // as it left. If it left unchanged, only the mapping or its parent has changed.
-  Result<std::optional<ItemChange>> EndOutside(const Versions& inside, const v1::Record& left,
-                                               const v1::AsOf& as_of) {
-    ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, kNoPackage, left.item(), as_of, false));
-    const Versions& outside = listed[left.item()];
-    const Version* const was = NewestPut(inside, {});
-    std::optional<ItemChange> end;
-    if (outside.empty() || was == nullptr) return end;
-    const Version& last = outside.front();
-    if (last.deleted) {
-      ASSIGN_OR_RETURN(const auto moves, FindMoves({{last.index, last.item}}));
-      if (moves.empty()) end = {last.item, last.index, last.time_us, true};
-    } else if (!IsDocument(last.item) && last.index == left.index() && last.sha256 != was->sha256) {
-      detached_[last.item] = last.sha256;
-      end = {last.item, inside.front().index, last.time_us, true};
-    }
-    return end;
-  }
-
-  // Returns the item of the package's own row; empty: no mapping names it.
-  Result<std::string> OwnRow(const v1::AsOf& as_of) {
-    ASSIGN_OR_RETURN(const auto mappings, history::ReadItems(&log_, kMappingPrefix, as_of));
-    std::string prefix, row;
-    for (const Version& text : mappings) {
-      const Result<mapping::Mapping> mapping = mapping::Mapping::Parse(text.payload, text.item);
-      if (!mapping.ok()) continue;  // a newer agent has written it
-      for (const mapping::PackageTable& table : mapping->packages()) {
-        if (!package_.starts_with(table.prefix) || table.prefix.size() < prefix.size()) continue;
-        prefix = table.prefix;
-        row = RowPrefix(table.table) + package_.substr(prefix.size());
-      }
-    }
-    return row;
-  }
-
   const std::shared_ptr<client::NodeStubs> node_;
   const std::string name_;
   history::LogReader log_;
   const std::string package_;
-  std::map<std::string, Digest> detached_;
-  std::vector<ItemChange> unseen_;
 };
 
 // Collects a WantedPackage.
 class WantedFinder {
  public:
   WantedFinder(PackageHistoryReader* reader, std::string package, const v1::AsOf& as_of,
-               const RestorePlan& plan)
+               const RestorePlan& plan, Takers* takers)
       : reader_(reader),
+        takers_(takers),
         package_(std::move(package)),
         as_of_(as_of),
         captured_(plan.database ? &plan.database->captured : nullptr),
@@ -261,7 +149,6 @@ class WantedFinder {
 
   // Of the plan, it fills only the list of files.
   Result<WantedPackage> Run(const PackageRestoreRequest& wish) {
-    wanted_.takers = std::make_unique<PackageTakers>(*reader_->log(), package_);
     if (as_of_.has_index())
       held_ = {as_of_.index(), std::max(transit_.target_us,
                                         captured_ != nullptr ? captured_->boundary.time_us : 0)};
@@ -276,14 +163,11 @@ class WantedFinder {
     if (captured_ != nullptr) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
     if (wish.with_deleted) RETURN_IF_ERROR(AddDeleted());
     if (captured_ != nullptr) {
-      wanted_.before_rows =
-          wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
+      wanted_.before_rows = wanted_.earlier.value_or(rows_as_of_.index());
       RETURN_IF_ERROR(AddDependents(wish));
       const SuccessorSearch search{package_, own_, wish.keys, wish.also, wish.with_deleted};
-      ASSIGN_OR_RETURN(wanted_.rekeyed,
-                       FollowSuccessors(reader_->log(), search, &wanted_.rows, &wanted_.rules));
+      ASSIGN_OR_RETURN(wanted_.rekeyed, FollowSuccessors(reader_->log(), search, &wanted_.rows));
       RETURN_IF_ERROR(AddLeft(wish.also));
-      RETURN_IF_ERROR(NoteTakenNumbers());
     }
     for (const std::string& item : wish.keep) {
       if (wanted_.rows.erase(item) + documents_.erase(item) > 0) continue;
@@ -298,58 +182,35 @@ class WantedFinder {
 
  private:
   void AddOwn(const std::string& item, const HeldUntil& held) {
-    wanted_.takers->NoteHeld(item, held);
-    if (IsDocument(item)) documents_.try_emplace(item);
-    if (IsRowItem(item) && captured_ != nullptr) AddRow(item, own_.at(item), UINT64_MAX);
+    if (IsDocument(item)) Want(item, held);
+    if (IsRowItem(item) && captured_ != nullptr) AddRow(item, own_.at(item), UINT64_MAX, package_);
   }
 
   // Returns what the application states about the file.
   std::vector<StatedFile>& Want(const std::string& document, const HeldUntil& held) {
-    wanted_.takers->NoteHeld(document, held);
+    HeldUntil& latest = held_files_.try_emplace(document, held).first->second;
+    if (held.index > latest.index) latest = held;
     return documents_[document];
   }
 
   // Takes the newest version up to the restore target and `last`, even if it was deleted since.
-  void AddRow(const std::string& item, const Versions& versions, uint64_t last) {
+  void AddRow(const std::string& item, const Versions& versions, uint64_t last,
+              const std::optional<std::string>& owner) {
     const Version* const put = NewestPut(versions, AtIndex(std::min(last, rows_as_of_.index())));
-    if (put == nullptr || wanted_.rows.contains(item)) return;
-    RowHistory& row = wanted_.rows[item];
-    row.newest = put->index;
-    row.put = *put;
-    for (const std::string& document : put->documents) wanted_.rules.ties[document].insert(item);
-    for (const Version& version : versions) {
-      if (version.index > put->index) row.until = std::min(row.until, version.index - 1);
-      if (version.deleted) continue;
-      if (version.index > put->index) wanted_.rules.changed_later.insert(item);
-      row.digests.insert(version.sha256);
-    }
+    if (put != nullptr) wanted_.rows.try_emplace(item, WantedRow{*put, versions, false, owner});
   }
 
-  Status AddOutsideRow(const std::string& item, const HeldUntil& held) {
+  // If another package has changed the row since we had it, we want the version that we last had.
+  Status AddOutsideRow(const std::string& item, const HeldUntil& held,
+                       const std::optional<std::string>& owner = {}) {
     if (wanted_.rows.contains(item)) return {};
-    wanted_.takers->NoteHeld(item, held);
-    ASSIGN_OR_RETURN(outside_[item], reader_->VersionsOf(item));
-    AddRow(item, outside_[item], LastOwnVersion(outside_[item], held.index));
-    return {};
-  }
-
-  // Marks each row of a table of files (it has `ties`) as `ended` if it was deleted since we had
-  // it. If another package has changed it, it is `taken`, and we want the version that we last had.
-  Status NoteTakenNumbers() {
-    RowRules& rules = wanted_.rules;
-    RETURN_IF_ERROR(wanted_.takers->FollowNumbers(wanted_.before_rows, &rules));
-    for (const auto& [item, versions] : outside_) {
-      const uint64_t held = wanted_.takers->Held(item).index;
-      const Version* const then = NewestPut(versions, AtIndex(held));
-      if (then == nullptr || !rules.ties.contains(item)) continue;
-      if (LastOwnVersion(versions, held) != versions[0].index) rules.ended.insert(item);
-      if (versions[0].deleted || versions[0].sha256 == then->sha256) continue;
-      ASSIGN_OR_RETURN(const std::string taker, wanted_.takers->Of(item));
-      if (taker.empty()) continue;
-      rules.taken[item] = taker;
-      wanted_.rows.erase(item);
-      AddRow(item, versions, held);
+    ASSIGN_OR_RETURN(const Versions versions, reader_->VersionsOf(item));
+    uint64_t last = LastOwnVersion(versions, held.index);
+    if (!owner && last > held.index && NewestPut(versions, AtIndex(held.index)) != nullptr) {
+      ASSIGN_OR_RETURN(const auto taker, takers_->Of(item, held.index));
+      if (taker) last = held.index;
     }
+    AddRow(item, versions, last, owner);
     return {};
   }
 
@@ -394,13 +255,14 @@ class WantedFinder {
   }
 
   Status AddDeleted() {
-    ASSIGN_OR_RETURN(const auto deletion, reader_->OwnDeletion(own_, {}));
+    ASSIGN_OR_RETURN(const OwnDeletions found, reader_->Deletions(own_, {}));
+    const std::optional<Deletion>& deletion = found.last;
     if (!deletion || !deletion->standing) return {};  // nothing lost, or replaced by later work
     for (const ItemChange& change : deletion->items) {
       AddOwn(change.item, {change.index - 1, change.time_us});
-      const auto detached = reader_->detached().find(change.item);
-      if (detached != reader_->detached().end() && wanted_.rows.contains(change.item)) {
-        wanted_.rows.at(change.item).digests.insert(detached->second);
+      const auto detached = found.detached.find(change.item);
+      if (detached != found.detached.end() && wanted_.rows.contains(change.item)) {
+        wanted_.rows.at(change.item).detached = detached->second;
       }
     }
     // A row may have left the package before it was deleted. The earlier record counts.
@@ -415,7 +277,7 @@ class WantedFinder {
     ASSIGN_OR_RETURN(
         const history::TransactionBoundary before,
         history::FindBoundary(reader_->log(), AtIndex(first - 1), captured_->boundary.source));
-    wanted_.rules.earlier = before.index;
+    wanted_.earlier = before.index;
     held_ = {before.index, lost_us};
     return AddNeeds(AtIndex(before.index));
   }
@@ -424,10 +286,7 @@ class WantedFinder {
                      const HeldUntil& held) {
     ASSIGN_OR_RETURN(const auto found, FindDependents(reader_->log(), wish.tables, wish.keys, index,
                                                       std::move(rows)));
-    for (const Version& row : found) {
-      wanted_.rules.dependents[row.item] = package_;
-      RETURN_IF_ERROR(AddOutsideRow(row.item, held));
-    }
+    for (const Version& row : found) RETURN_IF_ERROR(AddOutsideRow(row.item, held, package_));
     return {};
   }
 
@@ -436,23 +295,12 @@ class WantedFinder {
     for (const auto& [item, row] : wanted_.rows) {
       if (row.put.package != package_) continue;
       rows.push_back(row.put);
-      if (wanted_.rules.earlier != 0 && row.until == UINT64_MAX) living.push_back(row.put);
+      if (wanted_.earlier && !row.Until()) living.push_back(row.put);
     }
     // What hangs on the rest of the package is still its own, even if it was written again.
     if (!living.empty())
       RETURN_IF_ERROR(AddChildren(wish, std::move(living), rows_as_of_.index(), {}));
-    const uint64_t index = wanted_.before_rows;
-    ASSIGN_OR_RETURN(const auto inherited,
-                     FindInherited(reader_->log(), *captured_, wish.heirs, index, package_, rows));
-    for (const InheritedRow& row : inherited) {
-      rows.push_back(row.version);
-      RETURN_IF_ERROR(AddOutsideRow(row.version.item, held_));
-      for (const std::string& document : row.place.documents) Want(document, held_);
-      for (const AttachmentNumber& one : row.place.attachments.attachment.numbers) {
-        if (!one.optional) RETURN_IF_ERROR(AddNumber(one.table, one.number, AtIndex(index)));
-      }
-    }
-    return AddChildren(wish, std::move(rows), index, held_);
+    return AddChildren(wish, std::move(rows), wanted_.before_rows, held_);
   }
 
   // A row that has come back since still shows when it was deleted.
@@ -482,26 +330,26 @@ class WantedFinder {
     const bool here = own != own_.end() && !own->second.front().deleted;
     ASSIGN_OR_RETURN(const Versions versions,
                      here ? Result<Versions>(own->second) : reader_->VersionsOf(item));
-    auto best = ChooseDocument(versions, stated, transit_, wanted_.takers->Held(item));
-    std::string taker;
+    const HeldUntil& held = held_files_.at(item);
+    auto best = ChooseDocument(versions, stated, transit_, held);
+    std::optional<std::string> taker;
     // `followed`: the path got another content after we lost it. `doubtful`: even `best` is that
     // late, and no size or hash speaks for it. If the path has a taker, that content is not ours.
     if (best && (best->followed || best->doubtful)) {
-      ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
+      ASSIGN_OR_RETURN(taker, takers_->Of(item, held.index));
       const std::string& now = versions[0].package;
       if (!versions[0].deleted && now != kNoPackage && now != package_ &&
           now != best->placed.package)
         taker = now;
-      if (!taker.empty()) wanted_.rules.taken[item] = taker;
     }
-    if (!best || (best->doubtful && !taker.empty())) {
-      if (best) wanted_.rules.files_away.insert(item);  // so its rows stay away too
+    if (!best || (best->doubtful && taker)) {
       found_.referenced.dangling.push_back(
           {package_, ShownItem(item), WhyNoVersion(!best && !ContentsOf(versions).empty())});
     } else if (const std::string& by = best->placed.document.source;
                by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
       found_.referenced.NoteIfDiffers(package_, best->placed.document.path, best->mismatch);
       if (best->set_back) found_.referenced.set_back.push_back({package_, ShownItem(item), {}});
+      wanted_.files[item] = {.held = held.index, .taker = taker};
       found_.documents.push_back(std::move(best->placed));
       if (versions[0].deleted) first_deleted_ = std::min(first_deleted_, versions[0].index);
     }
@@ -509,13 +357,15 @@ class WantedFinder {
   }
 
   PackageHistoryReader* const reader_;
+  Takers* const takers_;
   const std::string package_;
   const v1::AsOf as_of_;
   const history::CapturedDatabase* const captured_;  // null: the log holds no database
   const v1::AsOf rows_as_of_;                        // the end of the last transaction until as_of_
   const Transit transit_;
   HeldUntil held_;  // until when the package had what is being added; AddDeleted moves it back
-  std::map<std::string, Versions> own_, outside_;
+  std::map<std::string, Versions> own_;
+  std::map<std::string, HeldUntil> held_files_;
   std::map<std::string, std::vector<StatedFile>> documents_;
   std::set<std::pair<std::string, std::string>> numbers_;
   uint64_t first_deleted_ = UINT64_MAX;  // the oldest deletion of one of the documents
@@ -535,7 +385,8 @@ Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHand
   if (has_deleted) {
     ASSIGN_OR_RETURN(items, ListVersions(reader.log(), package, "", as_of, false));
   }
-  ASSIGN_OR_RETURN(const auto own, reader.OwnDeletion(items, as_of));
+  ASSIGN_OR_RETURN(const OwnDeletions of_items, reader.Deletions(items, as_of));
+  const std::optional<Deletion>& own = of_items.last;
   ASSIGN_OR_RETURN(const auto needed, reader.NeededDeletions(as_of));
   if (!own && needed.empty()) return std::optional<PackageDeletion>();
   // What the package still needs outranks an own deletion that later work has replaced.
@@ -555,7 +406,7 @@ Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHand
   };
   // Nobody may have meant these, so a later deletion must not hide them.
   std::map<int64_t, std::vector<ItemChange>, std::greater<>> unseen;
-  for (const ItemChange& change : reader.unseen()) {
+  for (const ItemChange& change : of_items.unseen) {
     if (std::ranges::count(deletion.items, change.item, &ItemChange::item) == 0)
       unseen[change.time_us].push_back(change);
   }
@@ -579,13 +430,15 @@ Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHand
 }
 
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
-                                        PlanRequest request, const PackageRestoreRequest& wish) {
+                                        PlanRequest request, const PackageRestoreRequest& wish,
+                                        Takers* takers) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
   PackageHistoryReader reader(std::move(node), handle.log(), package);
   WantedPackage wanted;
   request.scope.packages = {package};
   request.scope.pick = [&](const RestorePlan& begun) -> Result<DocumentSnapshot> {
-    ASSIGN_OR_RETURN(wanted, WantedFinder(&reader, package, request.as_of, begun).Run(wish));
+    ASSIGN_OR_RETURN(wanted,
+                     WantedFinder(&reader, package, request.as_of, begun, takers).Run(wish));
     if (wanted.rows.empty() && wanted.plan.files.found.documents.empty()) {
       return Status(Code::kNotFound,
                     Msg("the log has nothing of package {} at that recovery point", {package}),
@@ -594,6 +447,12 @@ Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const s
     return std::move(wanted.plan.files.found);
   };
   ASSIGN_OR_RETURN(wanted.plan, MakePlan(handle, request));
+  // The plan has left out erased contents, and may have taken an earlier one that it trusts.
+  auto chosen = std::exchange(wanted.files, {});
+  for (const files::PlacedDocument& one : wanted.plan.files.found.documents) {
+    const std::string item = DocumentItem(EncodePath(one.document.path));
+    (wanted.files[item] = chosen[item]).placed = one;
+  }
   return wanted;
 }
 

@@ -46,6 +46,7 @@ class UndoFiles(AttachmentsCase):
         self.open_bids(5)
         slip = self.delete("DELETE FROM dok_penawaran WHERE psr_id < 5; DELETE FROM content WHERE ctn_id_content < 5"
                            " AND ctn_id_content <> 2", 1, 2, 3, 4, 5)
+        self.assertRegex(self.cluster.ctl("change", "list").out, r"1/bid 1\.pdf, 3/bid 3\.pdf, 4/bid 4\.pdf")
         del self.sent["5/bid 5.pdf"], self.sent["4/bid 4.pdf"]
         own = self.sent["3/bid 3.pdf"]
         self.upload(30, "3/bid 3.pdf")
@@ -54,6 +55,7 @@ class UndoFiles(AttachmentsCase):
         before = self.files()
         planned = self.undo(slip, "--dir", self.uploads, "--dry-run")
         self.assertEqual(self.files(), before)
+        self.check_that_a_restore_meets_the_same_conflicts(slip)
         answer = self.undo(slip, "--dir", self.uploads)
         for one in (planned, answer):
             self.assertEqual((one["returned"], one["files"]), (3, FIRST_TWO))
@@ -66,6 +68,17 @@ class UndoFiles(AttachmentsCase):
         os.remove(self.uploads + "/3/bid 3.pdf")
         self.assertEqual(self.undo(slip, "--dir", self.uploads)["returned"], 2)
         self.assertEqual(self.files(), self.sent | {"3/bid 3.pdf": own})
+
+    def check_that_a_restore_meets_the_same_conflicts(self, slip):
+        words = ["--output", "json", "restore", "postgres", "--dsn", self.server.dsn(DATABASE, user="epns"), "--as-of",
+                 str(slip - 1), "--table", "public.content", "--table", "public.dok_penawaran", "--dry-run"]
+        refused = self.cluster.try_ctl(*words)
+        self.assertEqual((refused.code, refused.json()["tables"]), (1, []), str(refused))
+        kept = self.cluster.ctl(*words, "--keep-newer").json()
+        for one in (refused.json(), kept):
+            self.assertEqual([row["cause"] for row in one["held_back"]], ["file-taken"] * 4)
+        self.assertEqual(sum(table["inserted"] for table in kept["tables"]), 3)
+        self.assertEqual([file["path"] for file in kept["missing_files"]], FIRST_TWO)
 
     def test_without_the_folder_it_names_one_command(self):
         self.open_bids(2)

@@ -91,8 +91,10 @@ class UndoAtLength(UndoCase):
 
         slips = [self.slip("UPDATE penawaran SET nilai = 0"), self.slip("DELETE FROM penawaran WHERE id = 9")]
         self.migrate("ALTER TABLE penawaran ALTER nilai TYPE numeric USING nilai * 100")
-        for one in slips:
-            self.assert_refused("public.penawaran.nilai, so its right value is unknown", one)
+        self.assert_refused("public.penawaran.nilai, so its right value is unknown", slips[0])
+        self.assert_refused("today's values of public.penawaran.nilai", slips[1])
+        self.undo(*slips, "--set", "public.penawaran.nilai=nilai * 100")
+        self.assert_as_twin()
         slip = self.slip("UPDATE penawaran SET berkas = ''")
         command = self.begin_undo(slip)
         self.migrate("ALTER TABLE penawaran DROP berkas, ADD berkas text DEFAULT ''")

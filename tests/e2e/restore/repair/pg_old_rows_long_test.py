@@ -62,20 +62,29 @@ class Migrations(OldRowsCase):
         self.repair("package", "paket/7")
         self.assertEqual(self.sql("SELECT nilai FROM tawar WHERE id = 7"), "70")
 
-    def repair_after_a_new_key(self, formula, code):
-        """The agent sees the new key only together with the rewrite, and one of its examples is gone by then."""
+    def test_a_new_key_that_was_converted(self):
         self.open_office()
         self.change("DELETE FROM paket WHERE id = 7")
-        self.change(f"ALTER TABLE tawar ALTER harga TYPE bigint USING {formula}, DROP CONSTRAINT tawar_pkey,"
-                    "ADD PRIMARY KEY (harga); DELETE FROM tawar WHERE id = 3")
-        return self.repair("package", "paket/7", code=code)
+        self.change("ALTER TABLE tawar ALTER harga TYPE bigint USING harga * 3, DROP CONSTRAINT tawar_pkey,"
+                    "ADD PRIMARY KEY (harga), ADD dibuat timestamptz NOT NULL DEFAULT clock_timestamp()")
+        self.assertIn("--set public.tawar.harga=VALUE", self.repair("package", "paket/7", code=1).err)
+        also = ["--set", "public.tawar.berkas=berkas"] if self.server.major() >= 17 else []
+        self.repair("package", "paket/7", "--set", "public.tawar.harga=harga * 3", "--set",
+                    "public.tawar.dibuat=DEFAULT", *also)
+        self.assertEqual(self.sql("SELECT harga, dibuat IS NULL FROM tawar WHERE id = 7"), "210|f")
 
-    def test_the_old_key_shows_that_the_new_one_was_only_cast(self):
-        self.repair_after_a_new_key("harga", code=0)
-        self.assertEqual(self.sql("SELECT harga FROM tawar WHERE id = 7"), "70")
-
-    def test_the_old_key_shows_that_the_new_one_was_computed(self):
-        self.assertIn("--set public.tawar.harga=VALUE", self.repair_after_a_new_key("harga * 3", code=1).err)
+    def test_the_last_deletion_is_found_behind_many_reloads(self):
+        self.open_office()
+        for night in range(1, 9):
+            self.change(f"TRUNCATE tawar; INSERT INTO tawar (paket, harga) VALUES (7, {night}), (8, {night})")
+        shown = self.cluster.ctl_json("package", "show", "paket/7")["deleted"]
+        self.assertEqual((shown["items"], shown["standing"]), (["row/public.tawar/33"], False))
+        self.change("INSERT INTO tawar (id, paket) SELECT n, 8 FROM generate_series(101, 106) n")
+        for number in range(101, 107):
+            self.change(f"DELETE FROM tawar WHERE id = {number}")
+        self.repair("package", "paket/8")
+        self.assertEqual(self.sql("SELECT id FROM tawar WHERE paket = 8 ORDER BY 1").split(),
+                         [str(number) for number in (36, *range(101, 107))])
 
     def test_one_question_has_the_key_and_all_other_columns_and_offers_the_old_values(self):
         self.open_office('ALTER TABLE tawar RENAME harga TO "Harga"')

@@ -151,7 +151,7 @@ class RestorePackageTest(AttachmentsCase):
         self.sql("UPDATE peserta SET lls_id = 2, rkn_id = 2 WHERE psr_id = 3")
         self.wait_rows_and_files()
         self.assertEqual(self.restore(*offer).json()["replaced_files"], [])
-        self.assertRegex(self.restore(*words[:-1]).out, r"(?s)CHANGED ROW.*paket/2 +public\.peserta +3")
+        self.assertRegex(self.restore(*words[:-1]).out, r"(?s)changed later.*paket/2 +public\.peserta +3")
         for more in (["--dry-run"], []):
             self.assertRegex(self.restore(*words, *more).out, r"(?s)other packages.*paket/2 +public\.peserta +3")
         self.wait_rows_and_files()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // row_history_test.cc — the rows of packages out of a log, with all their versions.
-#include "tools/restore/repair/repair.h"
+#include "tools/restore/repair/earlier_state.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,6 +14,11 @@
 namespace kembar::restore {
 namespace {
 
+Result<WantedRows> RowsAt(history::FakeLog* log, uint64_t index,
+                          const std::vector<std::string>& packages) {
+  return ReadWantedRows(log, nullptr, {.boundary = {.index = index}}, packages, {});
+}
+
 TEST(RowHistoryTest, OfPackages) {
   history::FakeLog log;
   log.Put("p", "row/public.t/1", "x");
@@ -21,32 +26,33 @@ TEST(RowHistoryTest, OfPackages) {
   log.Put("q", "row/public.t/2", "z");
   log.Put("p", "row/public.t/3", "a");
   const uint64_t end = log.Delete("p", "row/public.t/3");
-  const auto rows = ReadHistories(&log, end, {.packages = {"p", "p"}});
+  log.Put("p", "row/public.t/1", "later");
+  log.Put("p", "row/public.t/4", "later");
+  const auto rows = RowsAt(&log, end, {"p", "p"});
   ASSERT_OK(rows);
   ASSERT_EQ(rows->size(), 2u);
-  const RowHistory& row = rows->at("row/public.t/1");
+  const WantedRow& row = rows->at("row/public.t/1");
   EXPECT_EQ(row.put.payload, "y");
-  EXPECT_TRUE(row.digests.contains(Sha256({"x"})));
-  EXPECT_FALSE(row.digests.contains(Sha256({"z"})));
-  EXPECT_TRUE(rows->at("row/public.t/3").deleted());
+  EXPECT_FALSE(row.is_gone);
+  EXPECT_EQ(row.Until(), end);
+  EXPECT_TRUE(rows->at("row/public.t/3").is_gone);
   EXPECT_EQ(rows->at("row/public.t/3").put.payload, "a");
-  EXPECT_EQ(ReadHistories(&log, end, {.packages = {"p", "r"}}).status().code(), Code::kNotFound);
+  EXPECT_EQ(RowsAt(&log, end, {"p", "r"}).status().code(), Code::kNotFound);
 }
 
 TEST(RowHistoryTest, RowsMoveBetweenPackages) {
   history::FakeLog log;
   log.Put("p", "row/public.t/1", "x");
   log.Delete("p", "row/public.t/1");
-  log.Put("q", "row/public.t/1", "y");
-  log.Put("-", "row/public.t/2", "z");
-  const uint64_t end = log.Delete("q", "row/public.t/9");
-  const auto all = FindHistories(&log, end, {"row/public.t/1", "row/public.t/2", "row/public.t/5"});
-  ASSERT_OK(all);
-  ASSERT_EQ(all->size(), 2u);
-  EXPECT_FALSE(all->at("row/public.t/1").deleted());
-  EXPECT_TRUE(all->at("row/public.t/1").digests.contains(Sha256({"x"})));
-  EXPECT_EQ(all->at("row/public.t/1").put.package, "q");
-  EXPECT_EQ(all->at("row/public.t/2").put.package, "-");
+  const uint64_t end = log.Put("q", "row/public.t/1", "y");
+  for (const auto& packages : {std::vector<std::string>{"p", "q"}, {"q", "p"}}) {
+    const auto rows = RowsAt(&log, end, packages);
+    ASSERT_OK(rows);
+    const WantedRow& row = rows->at("row/public.t/1");
+    EXPECT_FALSE(row.is_gone);
+    EXPECT_EQ(row.owner, "q");
+    EXPECT_EQ(row.Until(), std::nullopt);
+  }
 }
 
 TEST(SinkStatusTest, SilenceIsNoLagOfZero) {

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/restore/changes/reference_checker.h"
+#include "tools/restore/repair/reference_checker.h"
 
 #include <algorithm>
 #include <ranges>
 
 #include "replicator/log/record.h"
+#include "tools/restore/rows/schema_objects.h"
 
-namespace kembar::changes {
+namespace kembar::restore {
 namespace {
 
-using restore::PlannedRow, sql::RowKey;
+using sql::RowKey;
 
 bool UpdatesAnyOf(const PlannedRow& row, const std::vector<std::string>& columns) {
   return std::ranges::find_first_of(row.columns, columns) != row.columns.end();
@@ -18,9 +19,9 @@ bool UpdatesAnyOf(const PlannedRow& row, const std::vector<std::string>& columns
 }  // namespace
 
 Result<ReferenceChecker> ReferenceChecker::Read(postgres::Connection* connection,
-                                                const history::CapturedDatabase& present,
-                                                UndoHistory* history) {
-  ReferenceChecker read(connection, &present.tables, history);
+                                                Selection* selection) {
+  const history::CapturedDatabase& present = selection->present();
+  ReferenceChecker read(connection, &present.tables, selection);
   ASSIGN_OR_RETURN(read.mapping_, mapping::Mapping::Parse(present.mapping, "mapping"));
   for (const auto& [name, table] : present.tables) read.keys_[table.root] = table.key;
   ASSIGN_OR_RETURN(const auto keys, postgres::ListForeignKeys(connection));
@@ -46,16 +47,20 @@ std::set<std::string> ReferenceChecker::ColumnsOf(const capture::TableShape& tab
   return columns;
 }
 
-std::map<std::pair<ReferenceChecker::Parent, RowKey>, ReferenceChecker::Bond>
-ReferenceChecker::ParentsOf(const PlannedRow& planned, const capture::Row& row) const {
-  std::map<std::pair<Parent, RowKey>, Bond> parents;
-  const auto* const rule = mapping_.MemberFor(mapping_.RuleTable(*planned.table), row);
-  if (rule != nullptr && keys_.contains(rule->parent) && keys_.at(rule->parent).size() == 1) {
-    parents[{Parent(rule->parent, keys_.at(rule->parent)), RowKey{*rule->KeyIn(row)}}] =
-        planned.package == kNoPackage ? Bond::kRuleOutsidePackages : Bond::kRule;
-  }
-  if (!foreign_keys_.contains(planned.table->name)) return parents;
-  for (const postgres::ForeignKey& key : foreign_keys_.at(planned.table->name)) {
+std::optional<ReferenceChecker::Reference> ReferenceChecker::ParentByRule(
+    const capture::TableShape& table, const capture::Row& row) const {
+  const auto* const rule = mapping_.MemberFor(mapping_.RuleTable(table), row);
+  if (rule == nullptr || !keys_.contains(rule->parent) || keys_.at(rule->parent).size() != 1)
+    return std::nullopt;
+  return Reference({rule->parent, keys_.at(rule->parent)}, RowKey{rule->KeyIn(row).value_or("")});
+}
+
+std::map<ReferenceChecker::Reference, ReferenceChecker::Bond> ReferenceChecker::ParentsOf(
+    const capture::TableShape& table, const capture::Row& row) const {
+  std::map<Reference, Bond> parents;
+  if (const auto parent = ParentByRule(table, row)) parents[*parent] = Bond::kRule;
+  if (!foreign_keys_.contains(table.name)) return parents;
+  for (const postgres::ForeignKey& key : foreign_keys_.at(table.name)) {
     // The catalog repeats a foreign key for each partition of its parent. NULL refers to nothing.
     if (!keys_.contains(key.parent)) continue;
     const Result<RowKey> values = sql::KeyOf(row, key.child_columns);
@@ -67,12 +72,95 @@ ReferenceChecker::ParentsOf(const PlannedRow& planned, const capture::Row& row) 
 void ReferenceChecker::Add(const std::vector<PlannedRow>& rows, const capture::Row* now,
                            const RowOrigin& origin) {
   const PlannedRow& row = rows.back();
-  auto parents = ParentsOf(row, now != nullptr ? WithValues(*now, row.row) : row.row);
+  auto parents = ParentsOf(*row.table, now != nullptr ? WithValues(*now, row.row) : row.row);
   if (now != nullptr) {
-    for (const auto& had : ParentsOf(row, *now)) parents.erase(had.first);
+    for (const auto& had : ParentsOf(*row.table, *now)) parents.erase(had.first);
   }
-  for (const auto& [parent, bond] : parents)
-    wanted_[parent.first][parent.second].push_back({rows.size() - 1, bond, &origin});
+  if (origin.owner && origin.owner != kNoPackage) owners_[rows.size() - 1] = &*origin.owner;
+  const bool is_loose = origin.may_be_orphan || origin.package == kNoPackage;
+  for (const auto& [parent, bond] : parents) {
+    wanted_[parent.first][parent.second].push_back(
+        {rows.size() - 1, bond == Bond::kRule && is_loose ? Bond::kLooseRule : bond, &origin});
+  }
+}
+
+// The packages of the database's row with these values. It recurses upwards through PackagesOf.
+Result<ReferenceChecker::Packages> ReferenceChecker::PackagesAt(const Reference& reference) {
+  const auto [known, is_new] = packages_.try_emplace(reference);  // this also ends a cycle
+  for (const capture::TableShape& table : std::views::values(*tables_)) {
+    if (!is_new) break;
+    if (!IsPartOf(table, reference.first.first)) continue;
+    const std::vector<std::string> columns = sql::PayloadColumns(table);
+    std::optional<capture::Row> row;
+    const auto read = [&](const std::string& condition) {
+      return sql::ReadRows(connection_, table, columns, condition, [&](const sql::FoundRow& found) {
+        row = {columns, {found.values.begin(), found.values.end()}};
+        return Status();
+      });
+    };
+    // A value of another type, or a table that this role may not read, leads to no package.
+    RETURN_IF_ERROR(TryInSavepoint(connection_, [&] {
+                      return sql::ForKeys(table.name, reference.first.second,
+                                          {&reference.second, 1}, read);
+                    }).status());
+    if (!row) continue;
+    ASSIGN_OR_RETURN(known->second, PackagesOf(table, *row));
+    break;
+  }
+  return known->second;
+}
+
+// A rule of the mapping decides. A row of a table without one hangs on its foreign keys.
+Result<ReferenceChecker::Packages> ReferenceChecker::PackagesOf(const capture::TableShape& table,
+                                                                const capture::Row& row) {
+  const TableName& name = mapping_.RuleTable(table);
+  Packages packages;
+  if (mapping_.FindPackage(name) == nullptr && mapping_.FindMember(name) == nullptr) {
+    for (const auto& parent : ParentsOf(table, row)) {
+      ASSIGN_OR_RETURN(Packages above, PackagesAt(parent.first));
+      packages.merge(above);
+    }
+    return packages;
+  }
+  const Result<RowKey> key = sql::KeyOf(row, table.key);
+  if (!key.ok()) return packages;  // a payload has no generated column
+  const std::string item = key->empty() ? "" : ItemOfKey(table.name, *key);
+  const std::string package =
+      mapping::PackageIndex(&mapping_).Place(table, item, row).NamedPackage();
+  if (package != kNoPackage) return Packages{package};
+  if (const auto parent = ParentByRule(table, row)) return PackagesAt(*parent);
+  return packages;
+}
+
+Result<std::optional<std::string>> ReferenceChecker::OtherPackageOf(
+    const capture::TableShape& table, const capture::Row& row, const std::string& own) {
+  std::optional<std::string> other;
+  if (own == kNoPackage) return other;
+  ASSIGN_OR_RETURN(const Packages packages, PackagesOf(table, row));
+  if (!packages.empty() && !packages.contains(own)) other = *packages.begin();
+  return other;
+}
+
+// The packages are judged as after the repair, so the planned parents count as their owners'.
+Status ReferenceChecker::CheckOwners(const std::vector<PlannedRow>& rows, Obstacles* obstacles) {
+  packages_.clear();
+  for (const auto& [parent, children] : wanted_) {
+    for (const auto& [at, owner] : owners_) {
+      const Result<RowKey> key = sql::KeyOf(rows[at].row, parent.second);
+      if (key.ok() && IsPartOf(*rows[at].table, parent.first)) packages_[{parent, *key}] = {*owner};
+    }
+  }
+  for (const auto& [at, owner] : owners_) {
+    const PlannedRow& row = rows[at];
+    const TableName& table = mapping_.RuleTable(*row.table);
+    const mapping::MemberTable* const rule = mapping_.MemberFor(table, row.row);
+    const TableName& parent = rule == nullptr ? table : rule->parent;
+    // Such a row names its package itself, whatever a migration has made of that name.
+    if (mapping_.FindPackage(parent) != nullptr) continue;
+    ASSIGN_OR_RETURN(const auto other, OtherPackageOf(*row.table, row.row, *owner));
+    if (other) obstacles->try_emplace(at, Obstacle{Obstacle::Kind::kParentTaken, *other});
+  }
+  return {};
 }
 
 void ReferenceChecker::AddDisplaced(const capture::TableShape& table, capture::Row row) {
@@ -111,18 +199,17 @@ Result<std::set<RowKey>> ReferenceChecker::FindMissing(const Parent& parent,
 
 // `missing`: the database has no parent with this key. Otherwise it has one, which may be another
 // row by now. `parts` are the tables in which the parent may be a row with this primary key.
-Result<std::optional<UndoObstacle::Kind>> ReferenceChecker::Judge(
-    const std::vector<TableName>& parts, const RowKey& key, const Child& child,
-    bool missing) const {
-  using Found = std::optional<UndoObstacle::Kind>;
-  if (missing && child.bond == Bond::kForeignKey) return Found(UndoObstacle::Kind::kParentMissing);
+Result<std::optional<Obstacle::Kind>> ReferenceChecker::Judge(const std::vector<TableName>& parts,
+                                                              const RowKey& key, const Child& child,
+                                                              bool missing) const {
+  using Found = std::optional<Obstacle::Kind>;
+  if (missing && child.bond == Bond::kForeignKey) return Found(Obstacle::Kind::kParentMissing);
   for (const TableName& table : parts) {
     // A row that was an orphan before the change comes back as one.
-    ASSIGN_OR_RETURN(const bool lost, missing
-                                          ? history_->Existed(table, key, *child.origin)
-                                          : history_->IsReplaced(table, key, child.origin->before));
-    if (lost)
-      return Found(missing ? UndoObstacle::Kind::kParentMissing : UndoObstacle::Kind::kParentTaken);
+    ASSIGN_OR_RETURN(const bool lost,
+                     missing ? selection_->Existed(table, key, *child.origin)
+                             : selection_->IsReplaced(table, key, child.origin->before));
+    if (lost) return Found(missing ? Obstacle::Kind::kParentMissing : Obstacle::Kind::kParentTaken);
   }
   return Found();
 }
@@ -130,8 +217,7 @@ Result<std::optional<UndoObstacle::Kind>> ReferenceChecker::Judge(
 // Each wanted parent is looked for in three sources, and its children leave `children` at the first
 // hit: among the displaced rows (an obstacle), in the plan (they share its fate), in the database.
 Status ReferenceChecker::CheckParents(const Parent& parent, Children children,
-                                      const std::vector<PlannedRow>& rows,
-                                      UndoObstacles* obstacles) {
+                                      const std::vector<PlannedRow>& rows, Obstacles* obstacles) {
   const TableName& table = parent.first;
   const std::vector<std::string>& columns = parent.second;
   const auto take_children = [&](const capture::Row& row) {
@@ -142,19 +228,20 @@ Status ReferenceChecker::CheckParents(const Parent& parent, Children children,
   for (const auto& [shape, row] : displaced_) {
     if (!IsPartOf(*shape, table)) continue;
     for (const Child& child : take_children(row))
-      obstacles->try_emplace(child.row,
-                             UndoObstacle{UndoObstacle::Kind::kParentTaken, table.Display()});
+      obstacles->try_emplace(child.row, Obstacle{Obstacle::Kind::kParentTaken, table.Display()});
   }
   for (size_t at = 0; at < rows.size(); ++at) {
     const PlannedRow& row = rows[at];
-    if (!IsPartOf(*row.table, table) || (!row.columns.empty() && !UpdatesAnyOf(row, columns)))
+    if (row.deleted || !IsPartOf(*row.table, table) ||
+        (!row.columns.empty() && !UpdatesAnyOf(row, columns)))
       continue;
     for (const Child& child : take_children(row.row)) planned_children_.emplace(at, child.row);
   }
   for (auto& [key, some] : children)
-    std::erase_if(some, [](const Child& one) { return one.bond == Bond::kRuleOutsidePackages; });
+    std::erase_if(some, [](const Child& one) { return one.bond == Bond::kLooseRule; });
   std::erase_if(children, [](const auto& one) { return one.second.empty(); });
   ASSIGN_OR_RETURN(const std::set<RowKey> missing, FindMissing(parent, children));
+  if (!missing.empty()) missing_[parent] = missing;
   std::set<TableName> partitioned;  // these have no rows of their own
   for (const auto& [name, shape] : *tables_) {
     if (shape.root != name) partitioned.insert(shape.root);
@@ -167,14 +254,14 @@ Status ReferenceChecker::CheckParents(const Parent& parent, Children children,
   for (const auto& [key, some] : children) {
     for (const Child& child : some) {
       ASSIGN_OR_RETURN(const auto kind, Judge(parts, key, child, missing.contains(key)));
-      if (kind) obstacles->try_emplace(child.row, UndoObstacle{*kind, table.Display()});
+      if (kind) obstacles->try_emplace(child.row, Obstacle{*kind, table.Display()});
     }
   }
   return {};
 }
 
-Status ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows,
-                                       UndoObstacles* obstacles) {
+Status ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows, Obstacles* obstacles) {
+  RETURN_IF_ERROR(CheckOwners(rows, obstacles));
   for (auto& [parent, children] : std::exchange(wanted_, {}))
     RETURN_IF_ERROR(CheckParents(parent, std::move(children), rows, obstacles));
   // The transitive closure, with a worklist: a row is held back if its planned parent is.
@@ -182,7 +269,7 @@ Status ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows,
   while (!next.empty()) {
     const size_t parent = next.back();
     next.pop_back();
-    const UndoObstacle held{UndoObstacle::Kind::kParentHeld, rows[parent].table->name.Display()};
+    const Obstacle held{Obstacle::Kind::kParentHeld, rows[parent].table->name.Display()};
     for (auto [at, end] = planned_children_.equal_range(parent); at != end; ++at) {
       if (obstacles->try_emplace(at->second, held).second) next.push_back(at->second);
     }
@@ -237,4 +324,4 @@ Status ReferenceChecker::Check(const std::vector<PlannedRow>& rows) const {
   return {};
 }
 
-}  // namespace kembar::changes
+}  // namespace kembar::restore

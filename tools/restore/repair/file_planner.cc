@@ -1,21 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/restore/changes/undo_files.h"
+#include "tools/restore/repair/file_planner.h"
+
+#include <unistd.h>
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 
 #include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
 #include "tools/common/client/erased_contents.h"
 #include "tools/common/files/suspects.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/target/folder.h"
 #include "tools/restore/repair/deletion.h"
 
-namespace kembar::changes {
+namespace kembar::restore {
 namespace {
 
-using restore::ItemVersions;
-using FileState = FileOfRow::State;
+using history::Version;
+using PathState = FileOfRow::State;
 
 const Version* VersionAt(const ItemVersions& versions, uint64_t index) {
   const auto found =
@@ -31,7 +35,9 @@ bool LeadAlike(const Attachment& a, const Attachment& b) {
 // The rows that had one number at a boundary.
 struct RowsOfNumber {
   std::vector<Attachment> rows;  // without those that have got another file since
-  std::string foreign_path;      // all were deleted, and another row leads to this now
+  std::string foreign_path;      // none is as it was, and another row leads to this now
+  std::string foreign_row;       // the item of that row
+  bool lives = false;            // one of them has never been deleted since
 };
 
 // Rows often name a file by a number, which is the key of a row in a table of files. `items` are
@@ -40,7 +46,7 @@ struct RowsOfNumber {
 Result<RowsOfNumber> ReadNumberAt(const std::map<std::string, ItemVersions>& items,
                                   uint64_t boundary) {
   RowsOfNumber found;
-  bool had_rows = false, lives_on = false;
+  bool had_rows = false, has_same = false;
   for (const auto& [item, versions] : items) {
     const Version* const put = VersionAt(versions, boundary);
     std::optional<Attachment> then, now;
@@ -54,41 +60,72 @@ Result<RowsOfNumber> ReadNumberAt(const std::map<std::string, ItemVersions>& ite
     if (now && !same) {
       const std::string file = now->document.value_or(now->folder);
       found.foreign_path = file.empty() ? now->row : files::PathOfItem(file);
+      found.foreign_row = now->row;
     }
     if (!then) continue;
     had_rows = true;
-    lives_on = lives_on || same || std::ranges::none_of(versions, [boundary](const Version& one) {
-                 return one.deleted && one.index > boundary;
-               });
+    has_same = has_same || same;
+    found.lives = found.lives || std::ranges::none_of(versions, [boundary](const Version& one) {
+                    return one.deleted && one.index > boundary;
+                  });
     if (same || !now) found.rows.push_back(*std::move(then));
   }
-  if (!had_rows || lives_on) found.foreign_path.clear();
+  if (!had_rows || has_same) found.foreign_path.clear();
   return found;
 }
 
 // Until when the row had this path. The rows of a change may reach the log long after the files
 // that were written after it, so the period ends before the first version with a later time.
-restore::HeldUntil HeldBefore(const ItemVersions& versions, const RowOrigin& origin) {
-  restore::HeldUntil held{origin.before, origin.changed_us};
+HeldUntil HeldBefore(const ItemVersions& versions, const RowOrigin& origin) {
+  HeldUntil held = origin.held;
   for (const Version& one : versions) {
-    if (one.time_us > held.time_us) held.index = std::min(held.index, one.index - 1);
+    if (origin.held.index != kNewestRecord && one.time_us > held.time_us)
+      held.index = std::min(held.index, one.index - 1);
   }
   return held;
 }
 
 // A file that was written just before the change may be recorded after it. But an old mtime alone
 // proves nothing, because a copy keeps it.
-Transit TransitOf(const ItemVersions& versions, const restore::HeldUntil& held) {
+Transit TransitOf(const ItemVersions& versions, const HeldUntil& held) {
   Transit transit{.as_of = held.index, .last_row_us = held.time_us};
   for (const Version& one : versions) {
     if (one.deleted || one.index <= transit.as_of) continue;
     const Result<Document> document = DecodeDocument(one.payload);
     if (!document.ok()) continue;  // ChooseDocument takes it for no content
     const int64_t written_us = document->mtime_ns / 1'000;
-    if (written_us <= held.time_us && held.time_us - written_us < restore::kDeletionGapUs)
+    if (written_us <= held.time_us && held.time_us - written_us < kDeletionGapUs)
       transit.as_of = one.index;
   }
   return transit;
+}
+
+bool IsForeign(const FileOfRow& file) {
+  return file.state == PathState::kForeignFile || file.taker;
+}
+
+// Whether the file had only been moved before the change, to the path of one of the others.
+bool WasMoved(const FileOfRow& file, const std::vector<const FileOfRow*>& others) {
+  return file.left_early && file.own && std::ranges::any_of(others, [&file](const FileOfRow* one) {
+           return one->own && one->own->index > file.own->index &&
+                  one->own->document.sha256 == file.own->document.sha256 &&
+                  one->own->document.mtime_ns == file.own->document.mtime_ns;
+         });
+}
+
+// A row that names the number of a row that is held back for its file is held back too.
+void SpreadForeignPaths(std::vector<RowWithFiles>* rows) {
+  std::map<NameId, std::string> paths;
+  for (bool more = true; std::exchange(more, false);) {
+    for (RowWithFiles& row : *rows) {
+      for (const AttachmentNumber& one : row.names.numbers) {
+        const auto path = paths.find(HolderOfNumber(one.table, one.number));
+        if (path != paths.end() && row.foreign_path.empty()) row.foreign_path = path->second;
+      }
+      if (row.planned && row.own_number && !row.foreign_path.empty())
+        more = paths.try_emplace(*row.own_number, row.foreign_path).second || more;
+    }
+  }
 }
 
 }  // namespace
@@ -110,7 +147,7 @@ std::optional<RowWithFiles> FilesNamedBy(const mapping::Mapping& mapping,
   return found;
 }
 
-void UndoFiles::OpenFolder() {
+void FilePlanner::OpenFolder() {
   if (tree_) return;
   const Status usable = folder_.dir.empty()
                             ? Status(Code::kNotFound, folder_.unknown)
@@ -118,18 +155,52 @@ void UndoFiles::OpenFolder() {
   tree_.emplace(usable.ok() ? files::Tree::Open(folder_.dir) : Result<files::Tree>(usable));
 }
 
-const files::Tree* UndoFiles::Folder() {
+const files::Tree* FilePlanner::Folder() {
   OpenFolder();
   return tree_ && tree_->ok() ? &**tree_ : nullptr;
 }
 
-Status UndoFiles::CheckFolder() {
+Status FilePlanner::CheckFolder() {
   if (!folder_.named) return {};
   OpenFolder();
   return tree_->status();
 }
 
-void UndoFiles::ForgetLog() {
+Status FilePlanner::Want(const std::vector<WantedFile>& files, std::set<std::string> kept,
+                         Ownership ownership, bool dry_run) {
+  kept_ = std::move(kept);
+  ownership_ = std::move(ownership);
+  wanted_.emplace();
+  OpenFolder();
+  for (const auto& [placed, held, taker] : files) {
+    RETURN_IF_ERROR(tree_->status());
+    const std::string &path = placed.document.path, item = DocumentItem(EncodePath(path));
+    ASSIGN_OR_RETURN(const PathOccupant occupant, PathOccupantOf(**tree_, placed.document));
+    if (occupant == PathOccupant::kNoFile) {
+      return {Code::kExists,
+              Msg("a folder or a link is in the way of {}", {common::JsonPath(path)}),
+              Msg("move it away; nothing was changed")};
+    }
+    FileOfRow& file = (*wanted_)[item] = {placed.package, path, {}, placed};
+    file.state = occupant == PathOccupant::kSame      ? PathState::kThere
+                 : occupant == PathOccupant::kNothing ? PathState::kAbsent
+                                                      : PathState::kForeignFile;
+    if (file.state == PathState::kThere) continue;
+    file.taker = taker;
+    if (!taker && file.state == PathState::kForeignFile) {
+      ASSIGN_OR_RETURN(file.taker, takers_->Of(item, held));
+    }
+    if (IsForeign(file) && !overwrite_) continue;
+    ASSIGN_OR_RETURN(file.owner, ownership_.Of(**tree_, path, false));
+    if (!dry_run && geteuid() != 0 && geteuid() != file.owner->user) {
+      return {Code::kDenied, Msg("only root can give the files to {}", {file.owner->Text()}),
+              Msg("run the command with sudo")};
+    }
+  }
+  return {};
+}
+
+void FilePlanner::ForgetLog() {
   numbers_.clear();
   documents_.clear();
   packages_.clear();
@@ -138,8 +209,8 @@ void UndoFiles::ForgetLog() {
 }
 
 // A name that ends with a slash stands for all items below it. All begin with `family`.
-Status UndoFiles::Read(const std::string& package, const std::string& family,
-                       std::set<std::string> names, ItemsByPrefix* known) {
+Status FilePlanner::Read(const std::string& package, const std::string& family,
+                         std::set<std::string> names, ItemsByPrefix* known) {
   constexpr size_t kNamesAskedMax = 100;  // for more, one listing is faster
   std::erase_if(names, [known](const std::string& one) { return !known->try_emplace(one).second; });
   const bool many = names.size() > kNamesAskedMax;
@@ -167,13 +238,14 @@ Status UndoFiles::Read(const std::string& package, const std::string& family,
 }
 
 // Each round goes one step from a number to the rows that had it.
-Status UndoFiles::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWithFiles>* rows,
-                                std::vector<std::vector<Lead>>* leads) {
+Status FilePlanner::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWithFiles>* rows,
+                                  std::vector<std::vector<Lead>>* leads) {
   std::set<std::pair<size_t, NameId>> seen;
   std::vector<std::pair<size_t, NameId>> next;
-  const auto follow = [&](size_t at, const Attachment& row) {
-    if (row.document && !row.document->empty()) (*leads)[at].push_back({*row.document, row.stated});
-    if (!row.folder.empty()) (*leads)[at].push_back({row.folder});
+  const auto follow = [&](size_t at, const Attachment& row, bool lives) {
+    if (row.document && !row.document->empty())
+      (*leads)[at].push_back({.name = *row.document, .stated = row.stated, .lives = lives});
+    if (!row.folder.empty()) (*leads)[at].push_back({.name = row.folder, .lives = lives});
     for (const AttachmentNumber& one : row.numbers) {
       const NameId number = HolderOfNumber(one.table, one.number);
       if (taken.contains(number)) (*rows)[at].foreign_path = one.table + " " + one.number;
@@ -184,7 +256,7 @@ Status UndoFiles::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWi
     const RowWithFiles& row = (*rows)[at];
     if (row.own_number && seen.emplace(at, *row.own_number).second)
       next.emplace_back(at, *row.own_number);
-    follow(at, row.names);
+    follow(at, row.names, false);
   }
   while (!next.empty()) {
     std::set<std::string> names;
@@ -194,18 +266,22 @@ Status UndoFiles::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWi
       RowWithFiles& row = (*rows)[at];
       ASSIGN_OR_RETURN(const RowsOfNumber found,
                        ReadNumberAt(numbers_.at(AttachmentsOf(number)), row.origin->before));
-      if (!found.foreign_path.empty()) row.foreign_path = found.foreign_path;
+      if (!found.foreign_path.empty()) {
+        ASSIGN_OR_RETURN(const auto taker, takers_->Of(found.foreign_row, row.origin->before));
+        if (number == row.own_number) row.taker = taker;
+        if (!overwrite_ && (taker || !found.lives)) row.foreign_path = found.foreign_path;
+      }
       // A row's own number is only checked for reuse. Its files are in `row.names` already.
       if (number == row.own_number || !found.foreign_path.empty()) continue;
-      for (const Attachment& one : found.rows) follow(at, one);
+      for (const Attachment& one : found.rows) follow(at, one, found.lives);
     }
   }
   return {};
 }
 
 // Such a path has the package's key in it. So a newer file there is still that package's own.
-Result<std::vector<UndoFiles::Lead>> UndoFiles::LeadsOfPackage(const mapping::Mapping& mapping,
-                                                               const std::string& package) {
+Result<std::vector<FilePlanner::Lead>> FilePlanner::LeadsOfPackage(const mapping::Mapping& mapping,
+                                                                   const std::string& package) {
   const auto [known, is_new] = packages_.try_emplace(package);
   std::vector<Lead>& leads = known->second;
   const auto take = [&](const Version& one) {
@@ -220,26 +296,28 @@ Result<std::vector<UndoFiles::Lead>> UndoFiles::LeadsOfPackage(const mapping::Ma
   return leads;
 }
 
-FileOfRow* UndoFiles::FileAt(const std::string& item, const ItemVersions& versions,
-                             const Lead& lead, const RowOrigin& origin) {
-  const auto [known, is_new] = files_.try_emplace({item, origin.before});
+FileOfRow* FilePlanner::FileAt(const std::string& item, const ItemVersions& versions,
+                               const Lead& lead, const RowOrigin& origin) {
+  if (wanted_ && wanted_->contains(item)) return &wanted_->at(item);
+  const auto [known, is_new] = files_.try_emplace({item, origin.held.index});
   FileOfRow& file = known->second;
   if (!is_new) return &file;
-  file = {origin.package, files::PathOfItem(item), origin.changed_us};
-  const restore::HeldUntil held = HeldBefore(versions, origin);
-  auto best = restore::ChooseDocument(versions, {lead.stated}, TransitOf(versions, held), held);
-  if (!versions.empty() && versions[0].deleted) file.logged = FileState::kAbsent;
+  file = {origin.package, files::PathOfItem(item), origin.held};
+  const HeldUntil held = HeldBefore(versions, origin);
+  auto best = ChooseDocument(versions, {lead.stated}, TransitOf(versions, held), held);
+  if (!versions.empty() && versions[0].deleted) file.logged = PathState::kAbsent;
   // `doubtful`: the content is newer than the change, and nothing proves that it is the row's.
   // `followed`: the path has got another content since the change.
   if (!best || best->doubtful) {
     file.lost = Msg("the log never had it");
-    if (best && !versions[0].deleted) file.logged = FileState::kForeignFile;
+    if (best && !versions[0].deleted) file.logged = PathState::kForeignFile;
     return &file;
   }
-  if (best->followed && !versions[0].deleted) file.logged = FileState::kForeignFile;
+  if (best->followed && !versions[0].deleted) file.logged = PathState::kForeignFile;
   // The application may delete the files first, and then their rows.
   const Version* const then = VersionAt(versions, held.index);
-  if (then != nullptr && then->deleted && held.time_us - then->time_us > restore::kDeletionGapUs)
+  file.left_early = then != nullptr && then->deleted;
+  if (file.left_early && held.time_us - then->time_us > kDeletionGapUs)
     file.lost = Msg("it was deleted before the change");
   if (const std::string& by = best->placed.document.source;
       !by.empty() && !by.starts_with(kDocumentsSources))
@@ -255,33 +333,53 @@ FileOfRow* UndoFiles::FileAt(const std::string& item, const ItemVersions& versio
 }
 
 // A file that cannot be looked at is judged by the log, as without the folder.
-void UndoFiles::InspectFile(FileOfRow* file) const {
-  using restore::PathOccupant;
+void FilePlanner::InspectFile(FileOfRow* file) const {
   constexpr int64_t kCoarseClockUs = 2'000'000;
+  const int64_t changed_us = file->held.index == kNewestRecord ? INT64_MAX : file->held.time_us;
   const Result<files::FileFacts> facts =
       tree_->ok() ? (*tree_)->Stat(file->path) : Result<files::FileFacts>(tree_->status());
   if (facts.ok() && file->seen == *facts) return;
   file->seen = facts.ok() ? std::optional(*facts) : std::nullopt;
   file->state = file->logged;
   if (!tree_->ok()) return;
-  if (facts.ok() && facts->ctime_ns / 1'000 < file->changed_us - kCoarseClockUs) {
-    file->state = FileState::kThere;  // nobody has touched it since
+  if (facts.ok() && facts->ctime_ns / 1'000 < changed_us - kCoarseClockUs) {
+    file->state = PathState::kThere;  // nobody has touched it since
   } else if (file->own) {
-    const Result<PathOccupant> occupant = restore::PathOccupantOf(**tree_, file->own->document);
+    const Result<PathOccupant> occupant = PathOccupantOf(**tree_, file->own->document);
     if (!occupant.ok()) return;
-    file->state = *occupant == PathOccupant::kNothing ? FileState::kAbsent
-                  : *occupant == PathOccupant::kSame  ? FileState::kThere
-                                                      : FileState::kForeignFile;
+    file->state = *occupant == PathOccupant::kNothing ? PathState::kAbsent
+                  : *occupant == PathOccupant::kSame  ? PathState::kThere
+                                                      : PathState::kForeignFile;
   } else if (facts.ok()) {
     file->state =
-        facts->mtime_ns / 1'000 <= file->changed_us ? FileState::kThere : FileState::kForeignFile;
+        facts->mtime_ns / 1'000 <= changed_us ? PathState::kThere : PathState::kForeignFile;
   } else if (facts.status().code() == Code::kNotFound) {
-    file->state = FileState::kAbsent;
+    file->state = PathState::kAbsent;
   }
 }
 
-Status UndoFiles::Find(const mapping::Mapping& mapping, const std::set<NameId>& taken_numbers,
-                       std::vector<RowWithFiles>* rows) {
+// With `overwrite`, a row stays away only for a file of another package that is not replaced.
+Status FilePlanner::JudgeForeign(const std::string& item, const Lead& lead, const FileOfRow& file,
+                                 RowWithFiles* row) {
+  if (!lead.binds || kept_.contains(item)) return {};
+  const bool is_wanted = wanted_ && wanted_->contains(item), is_folder = lead.name.ends_with('/');
+  std::optional<std::string> taker = file.taker;
+  if (!is_wanted && (lead.lives || overwrite_ || wanted_)) {
+    ASSIGN_OR_RETURN(taker, takers_->Of(item, row->origin->before));
+  }
+  if (overwrite_ ? taker && !is_wanted && !is_folder : taker || !lead.lives)
+    row->foreign_path = file.path;
+  if (!taker || !is_folder || !wanted_) return {};
+  // Whoever has put a file into the folder has taken all of it.
+  for (auto at = wanted_->lower_bound(lead.name);
+       at != wanted_->end() && at->first.starts_with(lead.name); ++at) {
+    if (at->second.state != PathState::kThere) at->second.taker = taker;
+  }
+  return {};
+}
+
+Status FilePlanner::Find(const mapping::Mapping& mapping, const std::set<NameId>& taken_numbers,
+                         std::vector<RowWithFiles>* rows) {
   if (rows->empty()) return {};
   OpenFolder();
   if (!erased_) {
@@ -294,7 +392,7 @@ Status UndoFiles::Find(const mapping::Mapping& mapping, const std::set<NameId>& 
   for (size_t at = 0; at < rows->size(); ++at) {
     const RowWithFiles& row = (*rows)[at];
     for (const std::string& item : row.documents) leads[at].push_back({item});
-    if (row.is_package) {
+    if (row.is_package && !wanted_) {
       ASSIGN_OR_RETURN(const auto by_path, LeadsOfPackage(mapping, row.origin->package));
       leads[at].insert(leads[at].end(), by_path.begin(), by_path.end());
     }
@@ -305,43 +403,65 @@ Status UndoFiles::Find(const mapping::Mapping& mapping, const std::set<NameId>& 
   std::map<std::string, Digest> claimed;
   for (size_t at = 0; at < rows->size(); ++at) {
     RowWithFiles& row = (*rows)[at];
+    std::vector<const FileOfRow*> unnamed;  // the row has them only by their folder or path
     for (const Lead& lead : leads[at]) {
       const bool is_folder = lead.name.ends_with('/');
       auto& items = documents_.at(lead.name);
       if (!is_folder) items.try_emplace(lead.name);
       for (const auto& [item, versions] : items) {
         FileOfRow* const file = FileAt(item, versions, lead, *row.origin);
-        InspectFile(file);
-        const bool comes = file->state == FileState::kAbsent && file->lost.empty() && file->own;
+        if (!wanted_ || !wanted_->contains(item)) InspectFile(file);
+        // A copy keeps its old time, so only the rows tell whose a new file in the folder is.
+        if (is_folder && !versions[0].deleted && versions.back().index > row.origin->before) {
+          ASSIGN_OR_RETURN(file->taker, takers_->Of(item, row.origin->before));
+        }
+        const bool comes = file->state == PathState::kAbsent && file->lost.empty() && file->own;
         const bool contested =
             comes && claimed.try_emplace(item, file->own->document.sha256).first->second !=
                          file->own->document.sha256;
-        if (file->state == FileState::kForeignFile || contested) {
-          if (lead.binds) row.foreign_path = file->path;
-        } else if (file->lost.empty() || (lead.binds && !is_folder)) {
+        if (IsForeign(*file) || contested) {
+          RETURN_IF_ERROR(JudgeForeign(item, lead, *file, &row));
+        } else if (lead.binds && !is_folder) {
           row.files.push_back(file);
+        } else if (file->lost.empty()) {
+          unnamed.push_back(file);
         }
       }
     }
+    for (const FileOfRow* const file : unnamed) {
+      if (!WasMoved(*file, unnamed)) row.files.push_back(file);
+    }
   }
+  SpreadForeignPaths(rows);
   return {};
 }
 
-FilesReport UndoFiles::Choose(const std::vector<RowWithFiles>& rows) {
+FilesReport FilePlanner::Choose(const std::vector<RowWithFiles>& rows) {
   chosen_.clear();
+  if (wanted_) {
+    for (const FileOfRow& file : std::views::values(*wanted_)) chosen_[file.path] = &file;
+    return Report();
+  }
   for (const RowWithFiles& row : rows) {
     for (const FileOfRow* const file : row.files) chosen_.try_emplace(file->path, file);
   }
   return Report();
 }
 
-FilesReport UndoFiles::Report() const {
+FilesReport FilePlanner::Report() const {
   FilesReport report;
   uint64_t until = UINT64_MAX;
   for (const auto& [path, file] : chosen_) {
     if (tree_->ok()) report.dir = folder_.dir;
-    if (file->state == FileState::kUnchecked && file->lost.empty()) ++report.unchecked;
-    if (file->state != FileState::kAbsent) continue;
+    if (file->state == PathState::kUnchecked && file->lost.empty()) ++report.unchecked;
+    if (file->state == PathState::kThere) ++report.there;
+    if (file->taker && wanted_) report.taken.push_back({*file->taker, path});
+    if (wanted_ && IsForeign(*file) && !overwrite_) {
+      report.newer.push_back(path);
+      continue;
+    }
+    const bool replaces = wanted_ && file->state == PathState::kForeignFile;
+    if (file->state != PathState::kAbsent && !replaces) continue;
     if (!file->lost.empty() || !file->own) {
       report.missing.push_back({file->package, path, file->lost});
       continue;
@@ -355,7 +475,7 @@ FilesReport UndoFiles::Report() const {
                (!fetched_.contains(path) || fetched_.at(path) != file->own->index)) {
       why = Msg("it was deleted while the undo ran");
     } else {
-      report.brought.push_back(path);
+      report.brought.push_back({*file->own, file->owner, replaces});
       continue;
     }
     report.missing.push_back({file->package, path, std::move(why)});
@@ -369,62 +489,67 @@ FilesReport UndoFiles::Report() const {
   return report;
 }
 
-Status UndoFiles::Stage(std::vector<files::PlacedDocument> wanted) {
-  ASSIGN_OR_RETURN(const auto node, handle_.Reader());
+// Nobody has chosen these files, so their owners and their trusted contents are found here.
+Status FilePlanner::ReadFacts(std::vector<files::PlacedDocument>* documents) {
   // The log forgets the owner of a file with that file.
   uint64_t before = UINT64_MAX;
-  for (const files::PlacedDocument& one : wanted)
+  for (const files::PlacedDocument& one : *documents)
     before = std::min(before, chosen_.at(one.document.path)->until - 1);
-  history::LogReader reader(node, handle_.log());
   ASSIGN_OR_RETURN(
       ownership_.places,
-      files::ListPlaces(&reader, before < UINT64_MAX - 1 ? history::AtIndex(before) : v1::AsOf()));
-  ASSIGN_OR_RETURN(const auto suspects, files::SuspectContents::Read(&reader));
-  for (files::PlacedDocument& one : wanted) {
+      files::ListPlaces(log_, before < UINT64_MAX - 1 ? history::AtIndex(before) : v1::AsOf()));
+  ASSIGN_OR_RETURN(const auto suspects, files::SuspectContents::Read(log_));
+  for (files::PlacedDocument& one : *documents) {
     const FileOfRow& file = *chosen_.at(one.document.path);
-    ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(&reader, {file.stated}, &one));
-    if (taken) handle_.audience()->Note(Msg("Note: {}", {restore::TrustedMsg({file.path})}));
+    ASSIGN_OR_RETURN(const bool taken, suspects.TakeTrusted(log_, {file.stated}, &one));
+    if (taken) handle_.audience()->Note(Msg("Note: {}", {TrustedMsg({file.path})}));
   }
-  client::Fetcher fetcher(handle_.log(), restore::NodesOf(handle_, {.node = node}));
+  return {};
+}
+
+Status FilePlanner::Stage(std::vector<files::PlacedDocument> documents) {
+  if (!wanted_) RETURN_IF_ERROR(ReadFacts(&documents));
+  ASSIGN_OR_RETURN(const auto node, handle_.Reader());
+  client::Fetcher fetcher(handle_.log(), NodesOf(handle_, {.node = node}));
   std::vector<files::DocumentTrouble> missing;
   RETURN_IF_ERROR(staged_.emplace(**tree_, ownership_)
-                      .Fetch(&fetcher, wanted,
-                             handle_.audience()->Progress(Msg("restore documents")), &missing));
+                      .Fetch(&fetcher, documents,
+                             handle_.audience()->Progress(Msg("restore documents")),
+                             wanted_ ? nullptr : &missing));
   for (files::DocumentTrouble& one : missing) failed_[one.path] = std::move(one.why);
   return {};
 }
 
-void UndoFiles::Fetch() {
-  std::vector<files::PlacedDocument> wanted;
-  for (const std::string& path : Report().brought) {
-    if (const auto& own = chosen_.at(path)->own) wanted.push_back(*own);
-  }
+Status FilePlanner::Fetch() {
+  const std::vector documents(std::from_range,
+                              Report().brought | std::views::transform(&BroughtFile::placed));
   has_fetched_ = true;
-  const Status staged = wanted.empty() ? Status() : Stage(wanted);
+  const Status staged = documents.empty() ? Status() : Stage(documents);
   if (!staged.ok()) staged_.reset();
-  for (const files::PlacedDocument& one : wanted) {
+  for (const files::PlacedDocument& one : documents) {
     fetched_[one.document.path] = one.index;
     if (!staged.ok()) failed_[one.document.path] = staged.what();
   }
+  return wanted_ ? staged : Status();
 }
 
-Result<FilesReport> UndoFiles::Place() {
+Result<FilesReport> FilePlanner::Place() {
   has_fetched_ = true;
   FilesReport report = Report();
   if (!staged_) return report;
-  staged_->PlaceOnly({report.brought.begin(), report.brought.end()});
-  const Status placed = staged_->Place(/*overwrite=*/false);
+  staged_->PlaceOnly({std::from_range, report.brought | std::views::transform(&BroughtFile::path)});
+  const Status placed = staged_->Place(overwrite_);
   if (placed.ok()) return report;
   // A row would lead to the file that has just taken this path.
-  if (placed.code() == Code::kExists)
-    return placed.WithHint(Msg("run the same command again; it undoes nothing twice"));
+  if (placed.code() == Code::kExists) return placed.WithHint(RunAgainHint());
+  if (wanted_) return placed;
   staged_.reset();
-  for (const std::string& path : report.brought) failed_[path] = placed.what();
+  for (const BroughtFile& file : report.brought) failed_[file.path()] = placed.what();
   return Report();
 }
 
-void UndoFiles::Keep() {
+void FilePlanner::Keep() {
   if (staged_) staged_->Keep();
 }
 
-}  // namespace kembar::changes
+}  // namespace kembar::restore

@@ -15,13 +15,15 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "replicator/schema/row.h"
 
-namespace kembar::changes {
+namespace kembar::restore {
 
 struct RowChoice {
   enum class Kind : uint8_t {
@@ -29,6 +31,10 @@ struct RowChoice {
     kUpdate,
     kInsert,
     kDeletedLater,  // it stays away
+    // Only a restore has the others.
+    kUnchanged,
+    kDiffers,  // `write` is the wanted row, and `staying` are the columns that differ
+    kGone,     // the database has a row that was deleted at the recovery point
   };
   Kind kind = Kind::kNothing;
   capture::Row write = {};                // the changed values, or the whole row
@@ -38,6 +44,11 @@ struct RowChoice {
   // The first deleted row that stays away because another row has taken its key. All other fields
   // are about that other row.
   capture::Row displaced = {};
+  // With kDiffers and kGone, what the log knows of the database's row.
+  std::string item = {};                  // the log's name for the wanted row
+  bool is_older = false;                  // see earlier_state.h
+  bool is_another_row = false;            // the wanted one was deleted
+  std::optional<std::string> taker = {};  // another package has it
 };
 
 class RowUndo {
@@ -91,5 +102,7 @@ class EqualRowsUndo {
 std::string PayloadOf(const capture::Row& row);
 // The row after an update that writes these values.
 capture::Row WithValues(capture::Row row, const capture::Row& values);
+capture::Row OnlyColumns(const capture::Row& row,
+                         const std::function<bool(const std::string&)>& is_kept);
 
-}  // namespace kembar::changes
+}  // namespace kembar::restore

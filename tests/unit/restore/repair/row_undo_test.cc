@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The choice of an undo for one key: examples, and seeded histories beside a plain model.
-#include "tools/restore/changes/row_undo.h"
+#include "tools/restore/repair/row_undo.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <random>
 #include <set>
 
-namespace kembar::changes {
+namespace kembar::restore {
 namespace {
 
 using Kind = RowChoice::Kind;
@@ -161,4 +161,4 @@ TEST(RowUndo, ALaterValueThatIsUnknownIsNotGuessed) {
 }
 
 }  // namespace
-}  // namespace kembar::changes
+}  // namespace kembar::restore

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/restore/changes/row_undo.h"
+#include "tools/restore/repair/row_undo.h"
 
 #include <algorithm>
 
-namespace kembar::changes {
+namespace kembar::restore {
 namespace {
 
 void SetValue(capture::Row* row, const std::string& column, const capture::Value& value) {
@@ -27,6 +27,17 @@ capture::Row WithValues(capture::Row row, const capture::Row& values) {
   for (size_t i = 0; i < values.columns.size(); ++i)
     SetValue(&row, values.columns[i], values.values[i]);
   return row;
+}
+
+capture::Row OnlyColumns(const capture::Row& row,
+                         const std::function<bool(const std::string&)>& is_kept) {
+  capture::Row kept;
+  for (size_t i = 0; i < row.columns.size(); ++i) {
+    if (!is_kept(row.columns[i])) continue;
+    kept.columns.push_back(row.columns[i]);
+    kept.values.push_back(row.values[i]);
+  }
+  return kept;
 }
 
 void RowUndo::TakeChosen(const capture::Row* before, const capture::Row* after) {
@@ -146,4 +157,4 @@ uint64_t EqualRowsUndo::Missing(uint64_t now) const {
   return waiting_ - EqualRowsUndo(*this).TakePresent(now);
 }
 
-}  // namespace kembar::changes
+}  // namespace kembar::restore
