@@ -119,7 +119,7 @@ kembar_layer(tools/restore/warm warm USES ${client} common/history common/files 
 kembar_layer(tools/restore/plan plan USES ${client} replicator/plan common/json common/mapping common/postgres
   common/history common/files common/sql common/incidents common/settings common/status restore/files restore/rows)
 kembar_layer(tools/restore/repair restore_repair USES ${client} common/mapping common/postgres common/history common/sql
-  common/files common/incidents common/settings restore/files restore/rows restore/plan)
+  common/files common/incidents common/settings common/target restore/files restore/rows restore/plan)
 kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/postgres common/history common/sql
   common/files common/target replicator/plan replicator/proof restore/files restore/rows restore/plan restore/repair)
 

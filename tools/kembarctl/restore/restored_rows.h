@@ -24,7 +24,7 @@ struct RestoredRows {
 
   common::Json Json() const;
   std::string Text() const;
-  int ExitCode() const { return reported.ExitCode(); }
+  int ExitCode() const { return reported.ExitCode(!report.LeavesRows()); }
   Status Error() const;
 };
 

@@ -312,7 +312,9 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
   ASSIGN_OR_RETURN(scan.after, BoundaryUpTo(log, std::min(query.after, newest.index)));
   ChangeListing listing{log, {log, {}}};
   ASSIGN_OR_RETURN(listing.captured, history::ReadCaptured(log, {}, ""));
-  ASSIGN_OR_RETURN(listing.mapping, mapping::Mapping::Parse(listing.captured.mapping, "mapping"));
+  // If a newer agent has written the mapping, only the records themselves name files.
+  Result<mapping::Mapping> parsed = mapping::Mapping::Parse(listing.captured.mapping, "mapping");
+  if (parsed.ok()) listing.mapping = *std::move(parsed);
   for (const std::string& package : query.packages) {
     LogReader now = log->AsOf({});
     ASSIGN_OR_RETURN(const PackageLinks history,

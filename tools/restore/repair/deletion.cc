@@ -50,10 +50,14 @@ Deletion LastRun(const Instants& instants, const std::string& own_row) {
   const auto still_had_rows = [&](const TableName& table) {
     return run.whole && anchor->second.deleted_from.contains(table);
   };
-  for (auto at = std::next(anchor); at != instants.end() && !at->second.IsWork(); ++at) {
-    if (std::prev(at)->first - at->first > kDeletionGapUs) break;
-    if (std::ranges::any_of(at->second.deleted_from, still_had_rows)) break;
+  run.settled_us = anchor->first - kDeletionGapUs;
+  for (auto at = std::next(anchor); at != instants.end() && at->first >= *run.settled_us; ++at) {
+    if (at->second.IsWork() || std::ranges::any_of(at->second.deleted_from, still_had_rows)) {
+      run.settled_us = at->first;
+      break;
+    }
     take(at->second);
+    run.settled_us = at->first - kDeletionGapUs;
   }
   std::ranges::sort(run.items, {}, &ItemChange::index);
   return run;
@@ -92,7 +96,9 @@ std::optional<Deletion> LastDeletion(std::vector<ItemChange> changes, const std:
       living.insert(change.item);
     }
   }
-  Deletion deletion = Joined(LastRun(rows, own_row), LastRun(documents, ""));
+  const Deletion of_rows = LastRun(rows, own_row);
+  Deletion deletion = Joined(of_rows, LastRun(documents, ""));
+  deletion.settled_us = of_rows.settled_us;
   if (deletion.items.empty()) return std::nullopt;
   if (living.empty()) deletion.whole = deletion.standing = true;
   return deletion;

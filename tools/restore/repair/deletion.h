@@ -33,6 +33,8 @@ struct Deletion {
   bool whole = false;             // the package's own row is among them, or nothing is left
   // Nothing has taken their place. Otherwise the deletion was probably a part of the daily work.
   bool standing = false;
+  // No deletion of a row before this time could belong to it. Nothing: there may be no such time.
+  std::optional<int64_t> settled_us = {};
 };
 
 // `changes` has every record that wrote an item of the package, and the deletions of the items that

@@ -208,7 +208,9 @@ Status EarlierState::Add(WantedRow* row) {
     if (equal.wanted == nullptr || equal.wanted->is_gone)
       equal = {OriginOf(*row), payload, equal.undo, 0, row, equal.gone};
     if (row->is_gone) ++equal.gone;
-    if (!row->is_gone) equal.undo.TakeChosenDeletion(1);
+    const KeylessKey number =
+        ParseKeylessKey(ParseItem(row->put.item).key).value_or(KeylessKey{.n = 1});
+    if (!row->is_gone) equal.undo.TakeChosenDeletion(number.n);
     return {};
   }
   const Result<sql::RowKey> key = sql::KeyOf(row->fitted.row, table.key);
@@ -218,10 +220,12 @@ Status EarlierState::Add(WantedRow* row) {
                                      }));
     return row->is_gone ? Status() : WholeRow(*row, &account_).status();
   }
+  const std::string item = ItemOfKey(table.name, *key);
+  if (row->is_gone && item != row->put.item) return {};
   TableHistory& rows = HistoryOf(table);
   if (rows.columns.empty()) rows.columns.insert_range(sql::PayloadColumns(table));
   // In the middle of a migration the log has a row under several names. Its newest record counts.
-  KeyHistory& history = rows.keys[ParseItem(ItemOfKey(table.name, *key)).key];
+  KeyHistory& history = rows.keys[ParseItem(item).key];
   const uint64_t index = row->is_gone ? AsOf(*row) + 1 : row->put.index;
   if (index > history.index) history = {OriginOf(*row), *key, index, {}, {}, row};
   return {};
@@ -253,11 +257,11 @@ Result<const ItemVersions*> EarlierState::VersionsInAllPackages(const WantedRow&
 
 Result<bool> EarlierState::IsOlder(const WantedRow& row, const ItemVersions& versions,
                                    const capture::Row& now) {
-  const Version* const newest = NewestPut(versions, {});
-  const bool is_detached = newest != nullptr && newest->sha256 == row.detached;
-  if (newest != nullptr && newest->index > row.put.index && !is_detached) {
+  for (const Version& version : versions) {
+    if (version.deleted || version.index <= row.put.index || version.sha256 == row.detached)
+      continue;
     // The agent's copy of a table only tells what the database has, such as an old dump.
-    ASSIGN_OR_RETURN(const auto* const copy, fitter_->lineage().CopyOf(log_, *newest));
+    ASSIGN_OR_RETURN(const auto* const copy, fitter_->lineage().CopyOf(log_, version));
     if (copy == nullptr) return false;
   }
   for (const Version& version : versions) {
@@ -306,7 +310,8 @@ Status EarlierState::FindTaker(const KeyHistory& history, const ItemVersions& ve
 Result<RowChoice> EarlierState::Choose(const KeyHistory& history, const capture::Row* now,
                                        FitAccount* account) {
   const WantedRow& row = *history.wanted;
-  if (row.is_gone) return now == nullptr ? RowChoice() : ChooseForGone(row, *now);
+  if (row.is_gone) return now == nullptr ? RowChoice{.is_final = true} : ChooseForGone(row, *now);
+  if (row.is_parent && now != nullptr) return RowChoice();
   if (now == nullptr) {
     ASSIGN_OR_RETURN(capture::Row whole, WholeRow(row, account));
     return RowChoice{RowChoice::Kind::kInsert, std::move(whole)};
@@ -316,7 +321,8 @@ Result<RowChoice> EarlierState::Choose(const KeyHistory& history, const capture:
     account->Note({Misfit::Kind::kKept, table + "." + column}, AsOf(row));
   RowChoice choice{RowChoice::Kind::kDiffers, OwnValues(row.fitted)};
   choice.staying = ColumnsThatDiffer(choice.write, *now);
-  if (choice.staying.empty()) return RowChoice{RowChoice::Kind::kUnchanged};
+  if (choice.staying.empty())
+    return RowChoice{.kind = RowChoice::Kind::kUnchanged, .is_final = row.fitted.unknown.empty()};
   choice.item = row.put.item;
   ASSIGN_OR_RETURN(const ItemVersions* const versions, VersionsInAllPackages(row));
   ASSIGN_OR_RETURN(choice.is_older, IsOlder(row, *versions, *now));
@@ -339,7 +345,8 @@ Result<bool> EarlierState::AddParents(const MissingRows& missing) {
           if (!values.ok() || keys.erase(*values) == 0 || Has(version.item)) return {};
           // It counts as it was at `index`.
           const Version end{.item = version.item, .index = index + 1, .deleted = true};
-          return Add(&(rows_[version.item] = {.put = version, .versions = {end, version}}));
+          return Add(&(rows_[version.item] = {
+                           .put = version, .versions = {end, version}, .is_parent = true}));
         };
         std::vector<std::string> prefixes = {RowPrefix(then.name)};
         if (*columns == then.key && keys.size() <= kKeysSearchedMax) {

@@ -28,7 +28,8 @@ struct WantedRow {
   std::optional<std::string> owner = {};  // see RowOrigin
   // The hash of a later state that is no work: the deletion of its parent has only detached it.
   std::optional<Digest> detached = {};
-  FittedRow fitted = {};  // EarlierState fills it
+  bool is_parent = false;  // only another row needs it, so it is never updated
+  FittedRow fitted = {};   // EarlierState fills it
 
   // The last record at which the row was as `put` has it. Nothing: it still is.
   std::optional<uint64_t> Until() const;

@@ -238,7 +238,7 @@ Status FilePlanner::Read(const std::string& package, const std::string& family,
 }
 
 // Each round goes one step from a number to the rows that had it.
-Status FilePlanner::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWithFiles>* rows,
+Status FilePlanner::FollowNumbers(const FileNumbers& numbers, std::vector<RowWithFiles>* rows,
                                   std::vector<std::vector<Lead>>* leads) {
   std::set<std::pair<size_t, NameId>> seen;
   std::vector<std::pair<size_t, NameId>> next;
@@ -248,7 +248,7 @@ Status FilePlanner::FollowNumbers(const std::set<NameId>& taken, std::vector<Row
     if (!row.folder.empty()) (*leads)[at].push_back({.name = row.folder, .lives = lives});
     for (const AttachmentNumber& one : row.numbers) {
       const NameId number = HolderOfNumber(one.table, one.number);
-      if (taken.contains(number)) (*rows)[at].foreign_path = one.table + " " + one.number;
+      if (numbers.taken.contains(number)) (*rows)[at].foreign_path = one.table + " " + one.number;
       if (seen.emplace(at, number).second) next.emplace_back(at, number);
     }
   };
@@ -269,7 +269,8 @@ Status FilePlanner::FollowNumbers(const std::set<NameId>& taken, std::vector<Row
       if (!found.foreign_path.empty()) {
         ASSIGN_OR_RETURN(const auto taker, takers_->Of(found.foreign_row, row.origin->before));
         if (number == row.own_number) row.taker = taker;
-        if (!overwrite_ && (taker || !found.lives)) row.foreign_path = found.foreign_path;
+        if (overwrite_ ? taker && !numbers.taken_back.contains(number) : taker || !found.lives)
+          row.foreign_path = found.foreign_path;
       }
       // A row's own number is only checked for reuse. Its files are in `row.names` already.
       if (number == row.own_number || !found.foreign_path.empty()) continue;
@@ -350,7 +351,7 @@ void FilePlanner::InspectFile(FileOfRow* file) const {
     file->state = *occupant == PathOccupant::kNothing ? PathState::kAbsent
                   : *occupant == PathOccupant::kSame  ? PathState::kThere
                                                       : PathState::kForeignFile;
-  } else if (facts.ok()) {
+  } else if (facts.ok() && file->logged != PathState::kForeignFile) {
     file->state =
         facts->mtime_ns / 1'000 <= changed_us ? PathState::kThere : PathState::kForeignFile;
   } else if (facts.status().code() == Code::kNotFound) {
@@ -378,7 +379,7 @@ Status FilePlanner::JudgeForeign(const std::string& item, const Lead& lead, cons
   return {};
 }
 
-Status FilePlanner::Find(const mapping::Mapping& mapping, const std::set<NameId>& taken_numbers,
+Status FilePlanner::Find(const mapping::Mapping& mapping, const FileNumbers& numbers,
                          std::vector<RowWithFiles>* rows) {
   if (rows->empty()) return {};
   OpenFolder();
@@ -387,7 +388,7 @@ Status FilePlanner::Find(const mapping::Mapping& mapping, const std::set<NameId>
     erased_ = client::ErasedRecords(handle_, node);
   }
   std::vector<std::vector<Lead>> leads(rows->size());
-  RETURN_IF_ERROR(FollowNumbers(taken_numbers, rows, &leads));
+  RETURN_IF_ERROR(FollowNumbers(numbers, rows, &leads));
   std::set<std::string> names;
   for (size_t at = 0; at < rows->size(); ++at) {
     const RowWithFiles& row = (*rows)[at];
@@ -396,7 +397,11 @@ Status FilePlanner::Find(const mapping::Mapping& mapping, const std::set<NameId>
       ASSIGN_OR_RETURN(const auto by_path, LeadsOfPackage(mapping, row.origin->package));
       leads[at].insert(leads[at].end(), by_path.begin(), by_path.end());
     }
-    for (const Lead& lead : leads[at]) names.insert(lead.name);
+    for (const Lead& lead : leads[at]) {
+      if (wanted_ && wanted_->contains(lead.name))
+        documents_.try_emplace(lead.name);  // it is known
+      names.insert(lead.name);
+    }
   }
   RETURN_IF_ERROR(Read("", kDocumentPrefix, std::move(names), &documents_));
   // Rows of several changes may have had different files at one path. Only one can come back.

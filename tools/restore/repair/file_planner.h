@@ -96,6 +96,11 @@ std::optional<RowWithFiles> FilesNamedBy(const mapping::Mapping& mapping,
                                          const capture::TableShape& table, const capture::Row& row,
                                          const RowOrigin& origin);
 
+struct FileNumbers {
+  std::set<NameId> taken;       // those of deleted rows whose key is taken
+  std::set<NameId> taken_back;  // those of the rows that are written whoever has them
+};
+
 class FilePlanner {
  public:
   // The pointers must outlive it.
@@ -116,8 +121,7 @@ class FilePlanner {
   Status Want(const std::vector<WantedFile>& files, std::set<std::string> kept, Ownership ownership,
               bool dry_run);
   // Follows the rows to their files, and looks at these. A later call reads only what is new.
-  // `taken_numbers` are those of deleted rows whose key is taken.
-  Status Find(const mapping::Mapping& mapping, const std::set<NameId>& taken_numbers,
+  Status Find(const mapping::Mapping& mapping, const FileNumbers& numbers,
               std::vector<RowWithFiles>* rows);
   // Takes the files of these rows for the next two steps.
   FilesReport Choose(const std::vector<RowWithFiles>& rows);
@@ -146,7 +150,7 @@ class FilePlanner {
   void OpenFolder();
   Status Read(const std::string& package, const std::string& family, std::set<std::string> names,
               ItemsByPrefix* known);
-  Status FollowNumbers(const std::set<NameId>& taken, std::vector<RowWithFiles>* rows,
+  Status FollowNumbers(const FileNumbers& numbers, std::vector<RowWithFiles>* rows,
                        std::vector<std::vector<Lead>>* leads);
   Result<std::vector<Lead>> LeadsOfPackage(const mapping::Mapping& mapping,
                                            const std::string& package);

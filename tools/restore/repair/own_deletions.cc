@@ -70,8 +70,7 @@ class DeletionFinder {
                                     last.time_us >= from_us || maybe_unseen.contains(last.item);
                            }));
       ASSIGN_OR_RETURN(auto deletion, DeletionAmong(recent, own_row, as_of));
-      const auto is_inside = [from_us](const ItemChange& one) { return one.time_us > from_us; };
-      if (deletion && std::ranges::all_of(deletion->items, is_inside)) return deletion;
+      if (deletion && deletion->settled_us >= from_us) return deletion;
     }
     return DeletionAmong(items, own_row, as_of);
   }

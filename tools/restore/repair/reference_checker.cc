@@ -99,10 +99,12 @@ Result<ReferenceChecker::Packages> ReferenceChecker::PackagesAt(const Reference&
       });
     };
     // A value of another type, or a table that this role may not read, leads to no package.
-    RETURN_IF_ERROR(TryInSavepoint(connection_, [&] {
-                      return sql::ForKeys(table.name, reference.first.second,
-                                          {&reference.second, 1}, read);
-                    }).status());
+    Status tried;
+    ASSIGN_OR_RETURN(const auto refused, TryInSavepoint(connection_, [&] {
+                       return tried = sql::ForKeys(table.name, reference.first.second,
+                                                   {&reference.second, 1}, read);
+                     }));
+    if (refused && IsLockTrouble(refused->sqlstate)) return tried;
     if (!row) continue;
     ASSIGN_OR_RETURN(known->second, PackagesOf(table, *row));
     break;
@@ -158,7 +160,7 @@ Status ReferenceChecker::CheckOwners(const std::vector<PlannedRow>& rows, Obstac
     // Such a row names its package itself, whatever a migration has made of that name.
     if (mapping_.FindPackage(parent) != nullptr) continue;
     ASSIGN_OR_RETURN(const auto other, OtherPackageOf(*row.table, row.row, *owner));
-    if (other) obstacles->try_emplace(at, Obstacle{Obstacle::Kind::kParentTaken, *other});
+    if (other) Hold(obstacles, at, Obstacle{Obstacle::Kind::kParentTaken, *other});
   }
   return {};
 }
@@ -228,7 +230,7 @@ Status ReferenceChecker::CheckParents(const Parent& parent, Children children,
   for (const auto& [shape, row] : displaced_) {
     if (!IsPartOf(*shape, table)) continue;
     for (const Child& child : take_children(row))
-      obstacles->try_emplace(child.row, Obstacle{Obstacle::Kind::kParentTaken, table.Display()});
+      Hold(obstacles, child.row, Obstacle{Obstacle::Kind::kParentTaken, table.Display()});
   }
   for (size_t at = 0; at < rows.size(); ++at) {
     const PlannedRow& row = rows[at];
@@ -241,7 +243,6 @@ Status ReferenceChecker::CheckParents(const Parent& parent, Children children,
     std::erase_if(some, [](const Child& one) { return one.bond == Bond::kLooseRule; });
   std::erase_if(children, [](const auto& one) { return one.second.empty(); });
   ASSIGN_OR_RETURN(const std::set<RowKey> missing, FindMissing(parent, children));
-  if (!missing.empty()) missing_[parent] = missing;
   std::set<TableName> partitioned;  // these have no rows of their own
   for (const auto& [name, shape] : *tables_) {
     if (shape.root != name) partitioned.insert(shape.root);
@@ -254,17 +255,22 @@ Status ReferenceChecker::CheckParents(const Parent& parent, Children children,
   for (const auto& [key, some] : children) {
     for (const Child& child : some) {
       ASSIGN_OR_RETURN(const auto kind, Judge(parts, key, child, missing.contains(key)));
-      if (kind) obstacles->try_emplace(child.row, Obstacle{*kind, table.Display()});
+      if (kind == Obstacle::Kind::kParentMissing)
+        orphans_.emplace(child.row, Reference(parent, key));
+      if (kind) Hold(obstacles, child.row, Obstacle{*kind, table.Display()});
     }
   }
   return {};
 }
 
-Status ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows, Obstacles* obstacles) {
-  RETURN_IF_ERROR(CheckOwners(rows, obstacles));
-  for (auto& [parent, children] : std::exchange(wanted_, {}))
-    RETURN_IF_ERROR(CheckParents(parent, std::move(children), rows, obstacles));
-  // The transitive closure, with a worklist: a row is held back if its planned parent is.
+void ReferenceChecker::Hold(Obstacles* obstacles, size_t row, const Obstacle& obstacle) {
+  obstacles->try_emplace(row, obstacle);
+  if (obstacle.kind != Obstacle::Kind::kParentMissing) lasting_.try_emplace(row, obstacle);
+}
+
+// The transitive closure, with a worklist: a row is held back if its planned parent is.
+void ReferenceChecker::HoldChildren(const std::vector<PlannedRow>& rows,
+                                    Obstacles* obstacles) const {
   std::vector<size_t> next(std::from_range, std::views::keys(*obstacles));
   while (!next.empty()) {
     const size_t parent = next.back();
@@ -274,7 +280,21 @@ Status ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows, Obst
       if (obstacles->try_emplace(at->second, held).second) next.push_back(at->second);
     }
   }
-  return {};
+}
+
+Result<Selection::MissingRows> ReferenceChecker::FindObstacles(const std::vector<PlannedRow>& rows,
+                                                               Obstacles* obstacles) {
+  lasting_ = *obstacles;
+  RETURN_IF_ERROR(CheckOwners(rows, obstacles));
+  for (auto& [parent, children] : std::exchange(wanted_, {}))
+    RETURN_IF_ERROR(CheckParents(parent, std::move(children), rows, obstacles));
+  HoldChildren(rows, obstacles);
+  HoldChildren(rows, &lasting_);
+  Selection::MissingRows missing;
+  for (const auto& [row, parent] : orphans_) {
+    if (!lasting_.contains(row)) missing[parent.first].insert(parent.second);
+  }
+  return missing;
 }
 
 // ON UPDATE CASCADE or SET NULL would change a row that has come to refer to the wrong value.

@@ -55,9 +55,9 @@ class ReferenceChecker {
   // Notes a deleted row whose key another row has taken.
   void AddDisplaced(const capture::TableShape& table, capture::Row row);
   // Adds the rows whose parent is in doubt, and all that hang on a row with an obstacle.
-  Status FindObstacles(const std::vector<PlannedRow>& rows, Obstacles* obstacles);
-  // The parents that FindObstacles has missed, and without which the database refuses a row.
-  const Selection::MissingRows& missing() const { return missing_; }
+  // Returns the missing parents of those that have no other obstacle.
+  Result<Selection::MissingRows> FindObstacles(const std::vector<PlannedRow>& rows,
+                                               Obstacles* obstacles);
   // For the rows that are written.
   Status Check(const std::vector<PlannedRow>& rows) const;
 
@@ -83,6 +83,8 @@ class ReferenceChecker {
                                       const capture::Row& row) const;
   Result<Packages> PackagesAt(const Reference& reference);
   Result<Packages> PackagesOf(const capture::TableShape& table, const capture::Row& row);
+  void Hold(Obstacles* obstacles, size_t row, const Obstacle& obstacle);
+  void HoldChildren(const std::vector<PlannedRow>& rows, Obstacles* obstacles) const;
   Status CheckOwners(const std::vector<PlannedRow>& rows, Obstacles* obstacles);
   bool IsPartOf(const capture::TableShape& table, const TableName& parent) const;
   Result<std::set<sql::RowKey>> FindMissing(const Parent& parent, const Children& children) const;
@@ -103,7 +105,8 @@ class ReferenceChecker {
   std::vector<std::pair<const capture::TableShape*, capture::Row>> displaced_;
   std::map<size_t, const std::string*> owners_;  // of the planned rows that have one
   std::map<Reference, Packages> packages_;       // of the rows that were looked up
-  Selection::MissingRows missing_;
+  std::multimap<size_t, Reference> orphans_;     // the planned rows whose parent is missing
+  Obstacles lasting_;  // those that would remain if these parents came back
   std::multimap<size_t, size_t> planned_children_;  // of each planned row
 };
 

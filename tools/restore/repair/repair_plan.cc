@@ -19,13 +19,13 @@ struct DraftPlan : RepairPlan {
   std::map<size_t, capture::Value> first_values;  // for the examples: what an update replaces
   std::map<size_t, size_t> replacing;             // the rows that have an entry in report.replaced
   std::vector<RowWithFiles> with_files;
-  std::set<NameId> taken_numbers;
+  FileNumbers numbers;
   FitAccount account;
 };
 
 class TablePlanner {
  public:
-  TablePlanner(const TableHistory& history, Selection* selection, ReferenceChecker* references,
+  TablePlanner(TableHistory& history, Selection* selection, ReferenceChecker* references,
                bool overwrite, DraftPlan* plan)
       : history_(history),
         selection_(selection),
@@ -43,9 +43,13 @@ class TablePlanner {
       return !history_.columns.contains(one) && !links_.contains(one) &&
              !sql::Contains(table_.key, one);
     });
-    std::vector<const KeyEntry*> entries;
+    std::vector<KeyEntry*> entries;
     entries.reserve(history_.keys.size());
-    for (const KeyEntry& entry : history_.keys) entries.push_back(&entry);
+    for (KeyEntry& entry : history_.keys) {
+      if (!entry.second.final_choice) entries.push_back(&entry);
+      if (entry.second.final_choice == ChoiceKind::kUnchanged)
+        ++report_.tables[table_.name].unchanged;
+    }
     std::ranges::sort(entries, std::greater(),
                       [](const KeyEntry* one) { return one->second.index; });
     for (size_t from = 0; from < entries.size(); from += kKeysAtOnce) {
@@ -57,7 +61,7 @@ class TablePlanner {
 
  private:
   Status PlanSome(postgres::Connection* connection, const std::vector<std::string>& columns,
-                  std::span<const KeyEntry*> entries) {
+                  std::span<KeyEntry*> entries) {
     std::vector<sql::RowKey> keys;
     keys.reserve(entries.size());
     for (const KeyEntry* const entry : entries) keys.push_back(entry->second.key);
@@ -73,7 +77,7 @@ class TablePlanner {
     RETURN_IF_ERROR(sql::ForKeys(table_.name, table_.key, keys, [&](const std::string& where) {
       return sql::ReadRows(connection, table_, columns, where, take);
     }));
-    for (const KeyEntry* const entry : entries) {
+    for (KeyEntry* const entry : entries) {
       const auto now = found.find(prefix_ + entry->first);
       RETURN_IF_ERROR(PlanOne(*entry, now == found.end() ? nullptr : &now->second));
     }
@@ -113,10 +117,11 @@ class TablePlanner {
     return {entry.second.package, table_.name, entry.first, std::move(columns)};
   }
 
-  Status PlanOne(const KeyEntry& entry, const capture::Row* now) {
+  Status PlanOne(KeyEntry& entry, const capture::Row* now) {
     const KeyHistory& history = entry.second;
     ASSIGN_OR_RETURN(RowChoice choice, selection_->Choose(history, now, &plan_->account));
     if (!choice.unknown.empty()) return UnknownValue(table_.name, choice.unknown);
+    if (choice.is_final) entry.second.final_choice = choice.kind;
     if (choice.kind == ChoiceKind::kUnchanged) ++report_.tables[table_.name].unchanged;
     if (choice.kind == ChoiceKind::kGone) PlanGone(entry, choice);
     if (choice.kind == ChoiceKind::kDiffers)
@@ -124,9 +129,7 @@ class TablePlanner {
     const bool displaced = !choice.displaced.columns.empty();
     if (displaced) {
       report_.held_back.push_back({Named(entry), {Obstacle::Kind::kKeyTaken}, /*is_taken=*/true});
-      const mapping::Mapping& mapping = references_->mapping();
-      const auto files = mapping.attachments().Of(mapping.RuleTable(table_), choice.displaced);
-      if (files.holder) plan_->taken_numbers.insert(*files.holder);
+      NoteNumber(choice.displaced, &plan_->numbers.taken);
       references_->AddDisplaced(table_, std::move(choice.displaced));
     } else if (choice.kind == ChoiceKind::kDeletedLater) {
       report_.deleted_later.push_back(Named(entry));
@@ -134,6 +137,7 @@ class TablePlanner {
     if (!choice.staying.empty()) report_.staying.push_back(Named(entry, std::move(choice.staying)));
     for (const uint64_t change : choice.overtaken_by) ++report_.overtaken[change];
     if (choice.kind == ChoiceKind::kInsert) {
+      if (overwrite_) NoteNumber(choice.write, &plan_->numbers.taken_back);
       AddFiles(choice.write, history, plan_->rows.size());
     } else if (now != nullptr && history.undo.was_deleted() && !displaced) {
       AddFiles(WithValues(*now, choice.write), history, std::nullopt);
@@ -179,12 +183,19 @@ class TablePlanner {
     capture::Row wanted = std::exchange(choice->write, {});
     if (choice->is_older || overwrite_) {
       if (!choice->is_older) plan_->replacing[plan_->rows.size()] = report_.replaced.size() - 1;
+      if (overwrite_) NoteNumber(wanted, &plan_->numbers.taken_back);
       const std::vector<std::string> columns = std::exchange(choice->staying, {});
       choice->write = OnlyColumns(wanted, std::bind_front(sql::Contains, columns));
     } else if (taker || choice->is_another_row) {
       choice->displaced = std::move(wanted);
     }
     return {};
+  }
+
+  void NoteNumber(const capture::Row& row, std::set<NameId>* numbers) const {
+    const mapping::Mapping& mapping = references_->mapping();
+    const auto files = mapping.attachments().Of(mapping.RuleTable(table_), row);
+    if (files.holder) numbers->insert(*files.holder);
   }
 
   void AddFiles(const capture::Row& row, const RowOrigin& origin, std::optional<size_t> planned) {
@@ -213,7 +224,7 @@ class TablePlanner {
     if (has_new_parents) references_->Add(plan_->rows, now, origin);
   }
 
-  const TableHistory& history_;
+  TableHistory& history_;
   Selection* const selection_;
   ReferenceChecker* const references_;
   const bool overwrite_;
@@ -273,17 +284,17 @@ Result<DraftPlan> PlanRows(postgres::Connection* connection, Selection* selectio
     size_t keys = 0;
     for (const auto& table : selection->tables()) keys += table.second.keys.size();
     plan.rows.reserve(keys);
-    for (const TableHistory& table : std::views::values(selection->tables()))
+    for (TableHistory& table : std::views::values(selection->tables()))
       RETURN_IF_ERROR(
           TablePlanner(table, selection, &references, overwrite, &plan).Run(connection));
-    RETURN_IF_ERROR(files->Find(references.mapping(), plan.taken_numbers, &plan.with_files));
+    RETURN_IF_ERROR(files->Find(references.mapping(), plan.numbers, &plan.with_files));
     Obstacles obstacles;
     for (const RowWithFiles& row : plan.with_files) {
       if (row.planned && !row.foreign_path.empty())
         obstacles[*row.planned] = {Obstacle::Kind::kFileTaken, row.foreign_path};
     }
-    RETURN_IF_ERROR(references.FindObstacles(plan.rows, &obstacles));
-    ASSIGN_OR_RETURN(const bool has_more, selection->AddParents(references.missing()));
+    ASSIGN_OR_RETURN(const auto missing, references.FindObstacles(plan.rows, &obstacles));
+    ASSIGN_OR_RETURN(const bool has_more, selection->AddParents(missing));
     if (has_more) continue;
     HoldBack(obstacles, &plan);
     RETURN_IF_ERROR(references.Check(plan.rows));
@@ -333,7 +344,9 @@ TableRepair RepairReport::Total() const {
 }
 
 bool RepairReport::LeavesRows() const {
-  return std::ranges::contains(std::views::keys(misfits), Misfit::Kind::kNoTable, &Misfit::kind);
+  return std::ranges::contains(std::views::keys(misfits), Misfit::Kind::kNoTable, &Misfit::kind) ||
+         std::ranges::contains(held_back, Obstacle::Kind::kParentMissing,
+                               [](const HeldRow& row) { return row.obstacle.kind; });
 }
 
 }  // namespace kembar::restore

@@ -66,7 +66,7 @@ struct RepairReport {
   bool HasConflict() const {
     return !staying.empty() || !held_back.empty() || !files.newer.empty();
   }
-  bool LeavesRows() const;  // whether rows stay away because their table is gone
+  bool LeavesRows() const;  // whether rows stay away because their table or parent is gone
 };
 
 enum class AtConflict : uint8_t {

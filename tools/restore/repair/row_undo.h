@@ -44,6 +44,7 @@ struct RowChoice {
   // The first deleted row that stays away because another row has taken its key. All other fields
   // are about that other row.
   capture::Row displaced = {};
+  bool is_final = false;  // there is nothing to write, and a later plan need not look again
   // With kDiffers and kGone, what the log knows of the database's row.
   std::string item = {};                  // the log's name for the wanted row
   bool is_older = false;                  // see earlier_state.h

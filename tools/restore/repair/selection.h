@@ -41,7 +41,8 @@ struct KeyHistory : RowOrigin {
   // Of an undo. `last_package` is where the log has the row.
   RowUndo undo = {};
   std::string last_package = {};
-  WantedRow* wanted = nullptr;  // of a restore
+  WantedRow* wanted = nullptr;                       // of a restore
+  std::optional<RowChoice::Kind> final_choice = {};  // the planner notes it
 };
 // Equal rows of a table without a key.
 struct EqualRowsHistory : RowOrigin {
@@ -78,7 +79,7 @@ class Selection {
   virtual ~Selection() = default;
 
   const history::CapturedDatabase& present() const { return fitter_->present(); }
-  const std::map<TableWithKey, TableHistory>& tables() const { return tables_; }
+  std::map<TableWithKey, TableHistory>& tables() { return tables_; }
   const FitAccount& account() const { return account_; }
   // The records that may have the large objects of the rows, the best first.
   const std::vector<uint64_t>& recovery_points() const { return recovery_points_; }
