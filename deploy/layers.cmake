@@ -148,7 +148,8 @@ kembar_layer(tools/copies copies USES ${client} node/copy common/json common/map
 
 kembar_layer(tools/agent/base agent_base USES ${client} common/mapping common/history common/incidents common/settings
   common/target)
-kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/history common/files agent/base)
+kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/history common/files
+  common/incidents agent/base)
 set(capture ${client} common/mapping common/postgres common/history common/sql common/incidents common/settings
   common/disk_space common/target restore/rows agent/base)
 # Each of these folders may use those before it.

@@ -82,6 +82,7 @@ Incident DecodeIncident(const std::string& name, const IncidentJson& json, int64
   }
   incident.examples = IncidentTexts(json, "examples");
   incident.tables = IncidentTexts(json, "tables");
+  incident.folders = IncidentTexts(json, "folders");
   incident.subjects = IncidentTexts(json, "subjects");
   incident.dsn = IncidentText(json, "dsn");
   if (const auto rows = json.find("rows"); rows != json.end()) {
@@ -123,7 +124,7 @@ std::string EncodeIncident(const Incident& incident) {
     json["dsn"] = incident.dsn;
     json["rows"] = incident.rows;
   }
-  if (incident.routine) json["routine"] = true;
+  if (!incident.folders.empty()) json["folders"] = incident.folders;
   return IncidentPayload(json);
 }
 
@@ -150,9 +151,8 @@ std::string EncodeRoutine(bool accepted, const std::string& reason) {
 }
 
 std::string EncodeAcceptance(const Acceptance& acceptance) {
-  IncidentJson json = {{"deletions", acceptance.deletions}, {"everywhere", acceptance.everywhere}};
-  if (acceptance.left_out) json["left_out"] = true;
-  return IncidentPayload(json);
+  // Without `everywhere`, a warm folder of release 0.9.0 would ask a person again.
+  return IncidentPayload({{"deletions", acceptance.deletions}, {"everywhere", true}});
 }
 
 std::string EncodeWatchNote(const WatchNote& note) {
@@ -182,8 +182,7 @@ void IncidentRegistry::Take(std::string_view item, std::string_view payload, uin
         std::min(IncidentNumber(json, "for_s"), static_cast<uint64_t>(kExpectedSecondsMax)));
     expected_[name] = {time_us, time_us + for_s * 1'000'000};
   } else if (item.starts_with(kIncidentAcceptPrefix)) {
-    accepted_[name] = {IncidentNumber(json, "deletions"), IncidentFlag(json, "everywhere"), index,
-                       IncidentFlag(json, "left_out")};
+    accepted_[name] = {IncidentNumber(json, "deletions"), index, IncidentFlag(json, "left_out")};
   } else if (item.starts_with(kRoutinePrefix)) {
     routines_.erase(name);
     if (IncidentFlag(json, "accepted")) routines_.insert(name);

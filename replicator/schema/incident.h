@@ -23,7 +23,7 @@ namespace kembar {
 enum class IncidentKind : uint8_t {
   kFilesLost,
   kRowsLost,
-  kHidden,
+  kHidden,  // only earlier releases have written it
   kRowsVanished,
   kSetBack,
   kRecreated
@@ -52,16 +52,16 @@ struct Incident {
   uint64_t packages = 0;                   // how many packages they belong to
   std::string value = "0";                 // the sum of these packages' values, in rupiah
   std::vector<std::string> examples = {};  // the most valuable of these packages
-  uint64_t held = 0;                       // how many deletions the agent has held back, at most
+  uint64_t held = 0;                       // how many of the lost rows the log keeps
   std::vector<std::string> tables = {};    // the tables that have lost much
+  std::vector<std::string> folders = {};   // those that have, if no package is concerned
   // The tables or packages by which it was first told. They stay the same while the loss grows.
   std::vector<std::string> subjects = {};
   // Only for kRowsVanished: how to reach the database, without a password; and the IdOfName of the
   // `held` rows, or of kIncidentRowsMax of them. There are none once the log has let them go.
   std::string dsn = {};
   std::set<uint64_t> rows = {};
-  // It is the application's own clean-up, and harms nothing. Such a loss has items of its own, so
-  // that earlier releases do not take it for an incident.
+  // An earlier release has taken it for the application's own clean-up. It blocks nothing.
   bool expiry = false;
   bool routine = false;  // an expiry that a person has accepted for good; nobody is told of it
   // These two are not in the payload.
@@ -96,9 +96,8 @@ std::string EncodeRoutine(bool accepted, const std::string& reason);
 // up to the end of its next transaction.
 struct Acceptance {
   uint64_t deletions = 0;  // for a directory: so many deletions follow
-  bool everywhere = true;  // false: a warm directory needs a confirmation of its own
   uint64_t index = 0;      // of its record; 0: there is none
-  bool left_out = false;   // a takeover has left these files out. That excuses no other loss
+  bool left_out = false;   // stored by earlier releases: a takeover has left these files out
 };
 std::string EncodeAcceptance(const Acceptance& acceptance);
 

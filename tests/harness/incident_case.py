@@ -24,10 +24,10 @@ def contents(folder):
 
 
 class IncidentCase(CaptureTest):
-    def open_office(self, database=True, files=True, more=""):
-        """`more`: statements that add to the database before its first copy."""
+    def open_office(self, database=True, files=True, more="", rules=""):
+        """`more`: statements that add to the database before its first copy. `rules` add to the mapping."""
         tebo, jambi = Site(self, "tebo", "epns", database=database), Site(self, "jambi", "siaga", database=database)
-        office = Office(self, Offers(more), direct_link(self, certificates=False), tebo, jambi)
+        office = Office(self, Offers(more, rules), direct_link(self, certificates=False), tebo, jambi)
         self.cluster, self.server, self.there = office.cluster, tebo.server, jambi.server
         self.agent, self.sink, self.uploads, self.warm = tebo.agent, jambi.agent, tebo.dir, jambi.dir
         os.makedirs(self.uploads, exist_ok=True)

@@ -18,7 +18,8 @@ SINK = "kembar_agent_sink_"
 DOCUMENTS_SINK = "kembar_agent_documents_sink_"
 NOT_METRICS = {"kembar_epns_prod", "kembar_read", "kembar_standby"}  # a slot, a program and a role
 # The upgrade notes tell people to stop using these.
-NOT_METRICS |= {"kembar_write_seconds_total", "kembar_agent_unmapped_rows", "kembar_bucket_old_bytes"}
+NOT_METRICS |= {"kembar_write_seconds_total", "kembar_agent_unmapped_rows", "kembar_bucket_old_bytes",
+                "kembar_agent_documents_sink_held_deletions"}
 
 
 def prefix_of(name):

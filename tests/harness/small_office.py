@@ -35,8 +35,8 @@ class Offers(Application):
 
     NEEDS_ROOT = False
 
-    def __init__(self, more_schema=""):
-        super().__init__(TABLES + more_schema, MAPPING)
+    def __init__(self, more_schema="", more_rules=""):
+        super().__init__(TABLES + more_schema, MAPPING + more_rules)
 
     def install(self, office):
         office.tebo.create_database(self.schema)

@@ -151,14 +151,14 @@ class RunbookTest(OfficeTest):
     def a_disk_hides_uploads(self):
         files = file_sums(self.tebo, UPLOADS)
         self.tebo.shell(f"mount -t tmpfs -o mode=755,uid={USER} none {UPLOADS}/7")
-        self.wait_incident("directory-hidden")
+        self.until(self.tebo, "kembarctl status; true", "a mount hides")
         self.type(self.tebo, printed(RUNBOOK, "kembarctl restore documents * --as-of newest"))
         self.assertEqual(file_sums(self.tebo, UPLOADS), files)
-        self.wait_no_incident()
+        self.wait_status_says_safe()
 
     def files_are_deleted_on_purpose(self):
-        self.tebo.shell(f"rm {UPLOADS}/4711/*", USER)
-        self.wait_incident("files-lost")
+        self.tebo.shell(f"rm {UPLOADS}/.kembar-canary {UPLOADS}/4711/*")
+        self.until(self.tebo, "kembarctl status; true", "canary file is gone")
         self.type(self.tebo, printed(RUNBOOK, "touch *"))
         self.compare_until_equal()
         self.wait_no_incident()

@@ -22,7 +22,6 @@
 #include "replicator/base/escape.h"
 #include "replicator/health/evidence/reports.h"
 #include "tools/agent/base/carried_config.h"
-#include "tools/agent/base/deletion_mailbox.h"
 #include "tools/agent/base/incident_watcher.h"
 #include "tools/agent/base/writer_watch.h"
 #include "tools/agent/documents/churn_watch.h"
@@ -339,7 +338,6 @@ ComponentReport ReportOf(const restore::DatabaseStandbyStatus& s,
 ComponentReport ReportOf(const restore::DirectoryStandbyStatus& s,
                          const common::StandbyConfig& config, int64_t now_us, MetricsPage* page) {
   std::vector<Alarm> alarms;
-  if (s.held > 0) alarms.push_back({Condition::kStandbyHeld, {std::to_string(s.held)}});
   if (s.refused > 0) {
     alarms.push_back({Condition::kStandbyIncomplete, {std::to_string(s.refused), s.why_refused}});
   }
@@ -347,7 +345,6 @@ ComponentReport ReportOf(const restore::DirectoryStandbyStatus& s,
   out.Gauge("applied_index", "Every record up to this index was applied.", s.applied_index);
   out.Gauge("files", "Files of the source in the log.", s.files);
   out.Gauge("pending", "Files that are still to be written.", s.pending);
-  out.Gauge("held_deletions", "Deletions that wait for an operator's confirmation.", s.held);
   out.Gauge("incomplete",
             "Files that are not as in the log, because something is missing or in the way.",
             s.refused);
@@ -382,9 +379,7 @@ Component MakeDocuments(const common::AgentConfig& config, FirstStart first) {
   writing = WithAuditsOwed(std::move(writing), config, options.Source(), options.audit_every_s);
   writing = WithChurnWatch(std::move(writing), config, source.get());
   source->check_space = SpaceCheckForUploads(config);
-  source->mailbox = std::make_shared<DeletionMailbox>();
-  return WithIncidents(std::move(writing), config, options.Source(), options.incidents,
-                       source->mailbox);
+  return WithIncidents(std::move(writing), config, options.Source(), options.incidents);
 }
 
 Component MakeDatabaseStandby(const common::AgentConfig& agent) {

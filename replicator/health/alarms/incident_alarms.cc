@@ -31,6 +31,7 @@ Alarm IncidentAlarm(const Incident& incident) {
       .tables = incident.tables};
   // Large objects count like a table, but have no such name.
   std::erase_if(alarm.tables, [](const std::string& name) { return name.find('.') == name.npos; });
+  alarm.tables.append_range(incident.folders);
   // `values` follow the placeholders of the condition's sentence. The two milder conditions below
   // have other ones. An expiry is the application's own clean-up: its sentence has the tables
   // instead of the number of packages, and no worth.
@@ -52,6 +53,11 @@ Alarm IncidentAlarm(const Incident& incident) {
 
 bool IsAboutIncident(const Alarm& alarm) {
   return std::ranges::count(InfoOf(alarm.condition).fields, Field::kIncident) > 0;
+}
+
+bool TouchesNoPackage(const Alarm& alarm) {
+  return (alarm.condition == Condition::kRowsLost || alarm.condition == Condition::kFilesLost) &&
+         alarm.Get(Field::kPackages) == "0";
 }
 
 std::vector<Alarm> IncidentAlarms(const IncidentRegistry& registry) {

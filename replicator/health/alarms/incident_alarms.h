@@ -14,5 +14,8 @@ namespace kembar {
 Alarm IncidentAlarm(const Incident& incident);
 std::vector<Alarm> IncidentAlarms(const IncidentRegistry& registry);
 bool IsAboutIncident(const Alarm& alarm);
+// Whether it is a mass loss outside the packages. That may be a clean-up, and is not worth the
+// later bids that a takeover with `last-good` would leave out.
+bool TouchesNoPackage(const Alarm& alarm);
 
 }  // namespace kembar

@@ -190,7 +190,7 @@ enum class Condition : uint8_t {
   kStandbyBehind,
   kStandbyFilling,
   kStandbyEmpty,
-  kStandbyHeld,
+  kStandbyHeld,  // only an agent of release 0.9.0 raises it
   kStandbyAtLastGood,
   kStandbyIncomplete,
   kStandbyLeftOut,
@@ -299,7 +299,7 @@ struct Alarm {
   // With one of these, an alarm without `log` is no fault of the whole node (peers.h).
   std::vector<std::string> peers = {};      // the other sites that it is about
   std::vector<std::string> only_logs = {};  // the logs in whose verdicts it counts
-  std::vector<std::string> tables = {};     // of an incident: those that have lost much
+  std::vector<std::string> tables = {};     // of an incident: its tables, or its folders
   Cause cause = {};                         // as whoever raises it knows it
   bool without_files = false;               // see WithoutFileNames
 

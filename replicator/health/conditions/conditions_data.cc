@@ -13,6 +13,11 @@ constexpr std::string_view kRebuildLastGood =
                            kLeaveSource = "kembarctl source leave";
 constexpr StepRow kIntended = {MsgPattern("it was intended"), MsgPattern("close the incident"),
                                At::kSpse, kCloseIncident, kMuchLost};
+constexpr StepRow kAcceptCleanUps =
+    StepRow{MsgPattern("SPSE deletes these automatically, and nobody needs them"),
+            MsgPattern("accept such clean-ups for good"), At::kSpse,
+            "kembarctl incident accept{clean_up} --reason TEXT{log}"}
+        .If(Only::kOutsidePackages | Only::kWithTables);
 constexpr StepRow kBrokenInto = {
     MsgPattern("somebody has broken in"),
     MsgPattern("take SPSE's server off the network. Then read the status at the other site"),
@@ -194,7 +199,9 @@ constexpr Row kDataRows[] = {
                  .If(Only::kWithTables),
              {MsgPattern("a mistake has hit any other table"),
               MsgPattern("find the change, and undo it"), At::kSpse, "kembarctl change list{log}"},
-             {MsgPattern("tables were dropped"), kRebuildServer, At::kSpse, kRebuildLastGood},
+             StepRow{MsgPattern("tables were dropped"), kRebuildServer, At::kSpse, kRebuildLastGood}
+                 .If(Only::kInPackages),
+             kAcceptCleanUps,
              kIntended}),
     Row(kFilesLost, "files-lost", kCritical, Layer::kData, kMuchLost)
         .Says(MsgPattern(
@@ -205,17 +212,19 @@ constexpr Row kDataRows[] = {
         .Means(kMeaningOfFilesLost)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains(kUploadsAreMissing)
-        .Steps({kBrokenInto,
-                kMountUploads,
-                kFolderMoved,
-                {MsgPattern("files were deleted by mistake"), MsgPattern("bring them back"),
-                 At::kSpse, "kembarctl restore documents --to {place} --as-of last-good{log}"},
-                {MsgPattern("files were overwritten by mistake"),
-                 MsgPattern(
-                     "set all files back to the last good recovery point, while SPSE is stopped"),
-                 At::kSpse,
-                 "kembarctl restore documents --to {place} --overwrite --as-of last-good{log}"},
-                kIntended}),
+        .Steps(
+            {kBrokenInto,
+             kMountUploads,
+             kFolderMoved,
+             {MsgPattern("files were deleted by mistake"), MsgPattern("bring them back"), At::kSpse,
+              "kembarctl restore documents --to {place}{paths} --as-of last-good{log}"},
+             {MsgPattern("files were overwritten by mistake"),
+              MsgPattern(
+                  "set all files back to the last good recovery point, while SPSE is stopped"),
+              At::kSpse,
+              "kembarctl restore documents --to {place} --overwrite --as-of last-good{log}"},
+             kAcceptCleanUps,
+             kIntended}),
     Row(kRowsVanished, "rows-vanished", kCritical, Layer::kData, kTableDamaged)
         .Says(MsgPattern(
                   "incident {}: the database is damaged, and has lost {} {row or its values|rows "
@@ -239,8 +248,8 @@ constexpr Row kDataRows[] = {
                 "refers. The last good recovery point is {}, record {}"),
             {Field::kIncident, Field::kNumber, Field::kExamples, Field::kLastGood, Field::kNumber})
         .Means(MsgPattern(
-            "A table outside the packages has lost its oldest rows, as when SPSE removes "
-            "old logins. Restores and warm standbys continue."))
+            "An earlier release of Kembar has taken this loss for a routine clean-up, as when SPSE "
+            "removes old logins. Restores and warm standbys continue."))
         .Steps({{MsgPattern("SPSE does that automatically"),
                  MsgPattern("accept it for good, with the command that this shows"), At::kAny,
                  "kembarctl incident list{log}"},

@@ -56,7 +56,7 @@ enum class At : uint8_t {
 // What the facts must show for a step to be offered.
 enum class Only : uint16_t {
   kAlways = 0,
-  kWithTables = 1 << 0,  // the incident names tables
+  kWithTables = 1 << 0,  // the incident names tables or folders
   kForUploads = 1 << 1,  // the alarm is about a folder
   kNotForUploads = 1 << 2,
   kNoBreakIn = 1 << 3,  // no incident is open, and none was answered by the last takeover
@@ -65,7 +65,9 @@ enum class Only : uint16_t {
   kMayBeLost = 1 << 6,   // nothing shows that the primary site responds
   kLackedHere = 1 << 7,  // other sites have the files that this one lacks
   kLackedEverywhere = 1 << 8,
-  kNoIncident = 1 << 9,  // otherwise a takeover needs --as-of, which the incident's steps choose
+  kNoIncident = 1 << 9,   // otherwise a takeover needs --as-of, which the incident's steps choose
+  kInPackages = 1 << 10,  // the opposite of TouchesNoPackage
+  kOutsidePackages = 1 << 11,
 };
 constexpr Only operator|(Only one, Only other) {
   return static_cast<Only>(static_cast<uint16_t>(one) | static_cast<uint16_t>(other));
@@ -73,8 +75,9 @@ constexpr Only operator|(Only one, Only other) {
 
 // A command may have these places, which are quoted for the shell: {site}, {other}, {spse},
 // {uploads}, {source}, {place} of that source, {id} of the alarm, {name} of what it is about, the
-// {file} that it names first, and the {database} and {table} of an incident. {log} and {tables} are
-// options, {given} is Alarm::command, and {change} is SituationFacts::shared_change.
+// {file} that it names first, and the {database} and {table} of an incident. These are options:
+// {log}, an incident's {tables} and {paths}, and the first of them as its {clean_up}. {given} is
+// Alarm::command, and {change} is SituationFacts::shared_change.
 struct StepRow {
   MsgPattern when, text;  // "{}" is the other site in `when`, and the site in `text`
   At at = At::kAny;

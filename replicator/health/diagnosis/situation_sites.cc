@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/health/conditions/condition_table.h"
 #include "replicator/health/diagnosis/steps.h"
 
@@ -111,11 +112,18 @@ void AddWaysWithoutSpse(StepContext away, Steps* steps) {
         steps);
     goes_back = MsgPattern("the server is lost or broken into, and you distrust the rows");
   }
+  const auto harms_packages = [](const SituationFacts::Raised& one) {
+    return one.alarm.Has(trait::kSpoilsNewest) && !TouchesNoPackage(one.alarm);
+  };
+  constexpr std::string_view kWithNewest =
+      "kembarctl takeover --to {other} --without {site} --as-of newest{log}";
+  if (std::ranges::none_of(away.facts.alarms, harms_packages))
+    return away.Add({{kIsLost, kTakeOver, kOther, kWithNewest, kServerLost}}, steps);
   away.Add(
       {{goes_back, MsgPattern("have it unplugged, and take over without all later work"), kOther,
         "kembarctl takeover --to {other} --without {site} --as-of last-good{log}", kServerLost},
        {MsgPattern("the server is lost, and the incident was harmless"), kTakeOver, kOther,
-        "kembarctl takeover --to {other} --without {site} --as-of newest{log}"}},
+        kWithNewest}},
       steps);
 }
 

@@ -3,12 +3,14 @@
 #include "replicator/health/diagnosis/steps.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/postgres_command.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/health/conditions/causes.h"
 #include "replicator/health/conditions/condition_table.h"
 #include "replicator/health/conditions/gaps.h"
@@ -63,8 +65,21 @@ std::string CommandOfRow(const StepContext& context, const StepRow& row, const s
   const std::string source = CaptureOf(alarm);
   const std::string& incident = alarm.Get(Field::kIncident);
   const bool names_log = facts.names_log || (facts.Find(at) != nullptr && facts.Find(at)->hub);
-  std::string tables;
-  for (const std::string& table : alarm.tables) tables += " --table " + ShellWord(table);
+  // A folder's name can give a bidder away, like that of a file.
+  const auto options = [&alarm](const char* option, size_t count) {
+    std::string text;
+    for (const std::string& name : alarm.tables | std::views::take(count)) {
+      if (!name.ends_with('/')) {
+        text += " --table " + ShellWord(PercentToBytes(name));
+      } else if (alarm.without_files) {
+        return option + std::string("PATH");
+      } else {
+        text += option + ShellWord(PercentToBytes(name.substr(0, name.size() - 1)));
+      }
+    }
+    return text;
+  };
+  const std::string places = options(" --path ", alarm.tables.size());
   const bool is_of_database = source.starts_with(kDatabaseSources) ||
                               (source.empty() && row.command.find("--dsn") != row.command.npos);
   const std::map<std::string_view, std::string> values = {
@@ -82,7 +97,9 @@ std::string CommandOfRow(const StepContext& context, const StepRow& row, const s
       {"given", alarm.command.empty() ? "kembarctl takeover" : alarm.command},
       {"change", std::to_string(facts.shared_change)},
       {"log", names_log ? " --log " + ShellWord(facts.log) : ""},
-      {"tables", tables}};
+      {"tables", places},
+      {"paths", places},
+      {"clean_up", options(" --folder ", 1)}};
   return Fill(row.command, {}, [&values](std::string_view name) { return values.at(name); });
 }
 
@@ -94,6 +111,8 @@ bool FactsShow(const StepContext& context, Only needed) {
   const bool lacked_here = std::ranges::any_of(context.alarm.subjects, IsLackedHere);
   const std::pair<Only, bool> shown[] = {
       {Only::kWithTables, !context.alarm.tables.empty()},
+      {Only::kInPackages, !TouchesNoPackage(context.alarm)},
+      {Only::kOutsidePackages, TouchesNoPackage(context.alarm)},
       {Only::kForUploads, of_uploads},
       {Only::kNotForUploads, !of_uploads},
       // An incident may be a break-in, and a takeover was then the way out of it.

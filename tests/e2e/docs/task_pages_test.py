@@ -152,6 +152,7 @@ class TaskPagesTest(PgTest, ProofCase):
         for number in range(120):
             self.path(f"{self.tebo.dir}/lama/{number}.pdf", f"old file {number}")
         wait_recorded(self.tebo)
+        os.remove(f"{self.tebo.dir}/.kembar-canary")
         shutil.rmtree(f"{self.tebo.dir}/lama")
         wait_for("the deletions to be held", lambda: self.tebo.agent.metric("kembar_agent_documents_held_deletions"))
         self.type(printed(DOCUMENTS, "touch *", {UPLOADS: self.tebo.dir}))

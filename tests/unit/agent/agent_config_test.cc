@@ -120,7 +120,6 @@ TEST(AgentConfig, DirectorySinkBesideTheSink) {
   const Result<common::AgentConfig> config = common::ParseConfig(text, "a.toml");
   ASSERT_OK(config);
   EXPECT_EQ(config->sections(), 2);
-  EXPECT_EQ(config->documents_sink->options.mass_delete.percent, 20U);
   EXPECT_NE(Error(text + "source = \"postgres/x\"\n").find("is not a source of documents"),
             std::string::npos);
   EXPECT_NE(Error(text + "lag_critical_s = 5\n").find("documents_sink.lag_critical_s"),
@@ -129,8 +128,16 @@ TEST(AgentConfig, DirectorySinkBesideTheSink) {
   EXPECT_TRUE(config->sink == common::ParseConfig(kStandbyConfig, "a.toml")->sink);
   EXPECT_FALSE(config->documents_sink ==
                common::ParseConfig(kStandbyConfig, "a.toml")->documents_sink);
-  EXPECT_FALSE(config->documents_sink ==
-               common::ParseConfig(text + "mass_delete_min = 5\n", "a.toml")->documents_sink);
+  EXPECT_OK(common::ParseConfig(text + "mass_delete_min = 5\n", "a.toml"));
+}
+
+TEST(AgentConfig, TheKeysOfMassDeletionsSetTheRulesOfIncidents) {
+  const auto rules_of = [](const std::string& keys) {
+    const std::string text = std::string(kStandbyConfig) + "[documents]\nname = 'a'\ndir = '/a'\n";
+    return common::ParseConfig(text + keys, "a.toml")->documents->options.incidents;
+  };
+  EXPECT_EQ(rules_of("incident_min = 7\nmass_delete_percent = 0"), (IncidentRules{1, 7}));
+  EXPECT_EQ(rules_of("mass_delete_min = 5\nincident_min = 7"), (IncidentRules{20, 5}));
 }
 
 TEST(AgentConfig, ReadsItsSample) {

@@ -5,15 +5,12 @@
 //
 // The watcher has threads and connections of its own, so it never delays a capture.
 //
-// A "finding" is a loss that the detector has seen, and that may not be in the log yet. An "expiry"
-// is a loss that is the application's own clean-up, and a "routine" one is accepted for good.
+// A "finding" is a loss that the detector has seen, and that may not be in the log yet.
 #pragma once
 
-#include <memory>
 #include <string>
 
 #include "tools/agent/base/component.h"
-#include "tools/agent/base/deletion_mailbox.h"
 
 namespace kembar::agent {
 
@@ -22,10 +19,8 @@ inline std::string IncidentsWriter(const common::AgentConfig& config, const std:
   return FittingName("agent/", config.name + "/" + source + "/incidents");
 }
 
-// Returns a component that runs `capture` and the watcher of its source. `mailbox` is null for a
-// database.
+// Returns a component that runs `capture` and the watcher of its source.
 Component WithIncidents(Component capture, const common::AgentConfig& config,
-                        const std::string& source, const IncidentRules& rules,
-                        std::shared_ptr<DeletionMailbox> mailbox);
+                        const std::string& source, const IncidentRules& rules);
 
 }  // namespace kembar::agent

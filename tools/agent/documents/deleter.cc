@@ -56,8 +56,7 @@ Result<std::vector<std::string>> Deleter::Continue(const files::Tree& tree, cons
   const bool all_are_sure = paths.size() == vanished_.size();
   SpareCopied(turn.confirmed, &paths);
   if (vanished_.empty()) {
-    ReportHeld("", 0);
-    RETURN_IF_ERROR(gate_.NoteNoneMissing(parts_.candidates, turn.rereading));
+    ReportHeld(std::nullopt, 0);
     return Paths();
   }
   // Record renamed files under their new names first, so that they do not count as lost. But do
@@ -66,33 +65,29 @@ Result<std::vector<std::string>> Deleter::Continue(const files::Tree& tree, cons
     return MonoNs() - vanished_.at(path) >=
            std::max(10 * parts_.options.settle_ms * kMsNs, kLateNs);
   });
-  if (paths.empty() || (!IsSettled() && !late) || !gate_.IsReady()) return Paths();
+  if (paths.empty() || (!IsSettled() && !late)) return Paths();
   if (gate_.LooksMoved(tree, parts_.candidates.Next(kOfferedFiles))) return Paths();
-  // Files that a takeover has not restored. Their loss is known, so they bypass Holds.
-  Paths left_out;
+  std::optional<Msg> held;
   if (!turn.confirmed) {
+    held = gate_.Hold(tree, paths, turn.other_root);
     // The log keeps a file for as long as its only copy may still be on its way.
     const auto waits = [&](const auto& path) { return vanished_.at(path) > turn.deletable_ns; };
-    left_out = gate_.TakeLeftOut(&paths);
-    std::erase_if(left_out, waits);
-    if (!left_out.empty()) {
-      paths = left_out;  // the next turn judges the others
-    } else if (paths.empty() || Holds(tree, paths, turn.other_root)) {
-      return Paths();
+    if (held) {
+      // What a takeover has left out may be the only reason, so the next turn judges the others.
+      ASSIGN_OR_RETURN(Paths left_out, gate_.LeftOutAmong(paths));
+      if (left_out.empty()) ReportHeld(held, paths.size());
+      paths = std::move(left_out);
+    } else if (!late && !all_are_sure && vanished_.size() >= parts_.options.incidents.min) {
+      return Paths();  // somebody may be deleting the whole folder, and then all its files are held
     }
-    // The first files of a large loss are judged together with the rest.
-    if (left_out.empty() && !late && !all_are_sure &&
-        parts_.options.mass_delete.IsExceeded(vanished_.size(), known_.size()))
-      return Paths();
     std::erase_if(paths, waits);
   }
   if (paths.empty()) return paths;
   for (const std::string& path : paths) parts_.disk.Note(path);
   parts_.disk.SyncNoted(tree);
-  RETURN_IF_ERROR(left_out.empty() ? gate_.Delete(paths, turn.confirmed)
-                                   : gate_.DeleteLeftOut(paths));
+  RETURN_IF_ERROR(held ? gate_.DeleteLeftOut(paths) : gate_.Delete(paths, turn.confirmed));
   for (const std::string& path : paths) vanished_.erase(path);
-  if (left_out.empty()) ReportHeld("", 0);
+  if (!held) ReportHeld(std::nullopt, 0);
   return paths;
 }
 
@@ -141,35 +136,13 @@ void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
           ShellWord(parts_.options.dir + "/" + files::kConfirmFile));
 }
 
-void Deleter::ReportHeld(const std::string& why, uint64_t held) const {
-  const Msg text =
-      Msg("{}; {} {deletion is|deletions are} held; only if {that file was|those files were} "
-          "deleted on purpose: {}",
-          {why, held, "touch " + ShellWord(parts_.options.dir + "/" + files::kConfirmFile)});
-  parts_.on_held(why.empty() ? why : text.English(), held);
-}
-
-// If too many files vanished, the deletions are held back until an operator confirms them. In a
-// wrong directory, they are held back only until the right one returns.
-bool Deleter::Holds(const files::Tree& tree, const std::vector<std::string>& paths,
-                    bool other_root) {
-  // Another directory that has most of the files is no bare mount point. The rest can be restored.
-  const bool lacks_few = other_root && !gate_.lacks_mount() && 2 * vanished_.size() < known_.size();
-  std::string why = lacks_few ? gate_.WhyCovered(paths) : "";
-  if (why.empty()) why = gate_.WhyOtherTree(tree, other_root);
-  // Hidden: the files probably still exist, behind a wrong or missing mount. A missing canary alone
-  // does not show that, because it may have been cleaned away.
-  bool hidden =
-      !why.empty() && (other_root || gate_.lacks_mount() || 2 * paths.size() > known_.size());
-  if (why.empty()) {
-    why = gate_.WhyCovered(paths);
-    hidden = !why.empty();
-    if (!hidden) why = gate_.WhyTooMany(paths, parts_.candidates.empty());
-  }
-  if (why.empty()) return false;
-  ReportHeld(why, paths.size());
-  gate_.Hold(paths, hidden);
-  return true;
+void Deleter::ReportHeld(const std::optional<Msg>& why, uint64_t held) const {
+  if (!why) return parts_.on_held("", 0);
+  const Msg text = Msg(
+      "{}; {} {deletion is|deletions are} held; only if {that file was|those files were} "
+      "deleted on purpose: {}",
+      {why->English(), held, "touch " + ShellWord(parts_.options.dir + "/" + files::kConfirmFile)});
+  parts_.on_held(text.English(), held);
 }
 
 }  // namespace kembar::documents

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -45,8 +46,7 @@ class Deleter {
 
   struct Turn {
     bool confirmed = false;   // by an operator
-    bool other_root = false;  // as in DeletionGate::WhyOtherTree
-    bool rereading = false;
+    bool other_root = false;  // as in DeletionGate::Hold
     int64_t deletable_ns = 0;  // from Watermark::AdvanceDeletions
   };
   // Returns the paths whose deletions it has recorded.
@@ -55,8 +55,7 @@ class Deleter {
  private:
   std::vector<std::string> SurelyVanished(const files::Tree& tree);
   void SpareCopied(bool confirmed, std::vector<std::string>* paths);
-  bool Holds(const files::Tree& tree, const std::vector<std::string>& paths, bool other_root);
-  void ReportHeld(const std::string& why, uint64_t held) const;
+  void ReportHeld(const std::optional<Msg>& why, uint64_t held) const;
   bool IsSettled() const { return parts_.candidates.size() == parts_.candidates.deferred(); }
 
   const Parts parts_;

@@ -37,6 +37,9 @@ Status DirectoryWriter::Check(const files::Tree& tree, bool confirmed) {
       files::MayHaveGoneBack(tree, known).empty()) {
     RETURN_IF_ERROR(recorder_->Delete({kCanaryFile}));
   }
+  // What the former writer has missed says nothing about this directory.
+  if (admission.taken && recorder_->missing() != MissingState::kFew)
+    RETURN_IF_ERROR(recorder_->RecordMissing(MissingState::kFew));
   for (const v1::Draft& claim : admission.claim) {
     RETURN_IF_ERROR(recorder_->RecordFact(claim.item(), claim.payload()));
   }

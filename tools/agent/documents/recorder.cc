@@ -13,6 +13,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/files/fetch.h"
+#include "tools/common/incidents/takeover_rewind.h"
 
 namespace kembar::documents {
 namespace {
@@ -119,11 +120,7 @@ Status Recorder::Load(const DiffersFn& differs) {
     return files::ForEachDocument(reader, as_of, {.source = source_, .stop = stop_}, take,
                                   &unreadable);
   }));
-  std::string mounts;  // one encoded path on each line
-  const auto take_mounts = [&](const LoggedVersion& version) {
-    if (version.item == kMountsPrefix + source_) mounts = version.payload;
-  };
-  RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, kMountsPrefix + source_, take_mounts));
+  RETURN_IF_ERROR(LoadMountsAndMissing(as_of));
   RETURN_IF_ERROR(LoadSuspects(as_of));
   RETURN_IF_ERROR(ReadLog([this](history::LogReader* reader) -> Status {
     ASSIGN_OR_RETURN(std::set<uint64_t> absent, reader->NeverArrived());
@@ -134,11 +131,6 @@ Status Recorder::Load(const DiffersFn& differs) {
   has_lost_ = has_lost_ || last.position() < position_;
 
   Adopt(std::move(others), differs);
-  mounts_.clear();
-  std::istringstream lines(mounts);
-  for (std::string line; std::getline(lines, line);) {
-    if (const std::optional<std::string> path = DecodePath(line)) mounts_.insert(*path);
-  }
   others_.clear();
   unreadable_ = unreadable.size();
   position_ = last.position();
@@ -146,6 +138,20 @@ Status Recorder::Load(const DiffersFn& differs) {
   known_at_ = as_of.index();
   loaded_ = true;
   fill_.Forget();
+  return {};
+}
+
+Status Recorder::LoadMountsAndMissing(const v1::AsOf& as_of) {
+  std::map<std::string, std::string> facts;
+  const auto take = [&facts](const LoggedVersion& one) { facts[one.item] = one.payload; };
+  RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, kMountsPrefix + source_, take));
+  RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, MissingFilesItem(source_), take));
+  missing_ = DecodeMissingState(facts[MissingFilesItem(source_)]);
+  mounts_.clear();
+  std::istringstream lines(facts[kMountsPrefix + source_]);  // one encoded path on each line
+  for (std::string line; std::getline(lines, line);) {
+    if (const std::optional<std::string> path = DecodePath(line)) mounts_.insert(*path);
+  }
   return {};
 }
 
@@ -503,6 +509,21 @@ Status Recorder::RecordMounts(std::set<std::string> mounts) {
   RETURN_IF_ERROR(RecordFact(kMountsPrefix + source_, lines));
   mounts_ = std::move(mounts);
   return {};
+}
+
+Status Recorder::RecordMissing(MissingState missing) {
+  RETURN_IF_ERROR(RecordFact(MissingFilesItem(source_), EncodeMissingState(missing)));
+  missing_ = missing;
+  return {};
+}
+
+Result<std::set<std::string>> Recorder::ReadLeftOut() {
+  std::set<std::string> items;
+  RETURN_IF_ERROR(ReadLog([&](history::LogReader* log) -> Status {
+    ASSIGN_OR_RETURN(items, incidents::ReadLeftOut(log, source_, known_at_));
+    return {};
+  }));
+  return items;
 }
 
 // A conditional append (optimistic concurrency): it succeeds only directly after `position_`, so a

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/schema/missing_files.h"
 #include "tools/agent/documents/fill_watch.h"
 #include "tools/agent/documents/transfers.h"
 #include "tools/agent/documents/uploader_name.h"
@@ -56,6 +57,10 @@ class Recorder {
   uint64_t unreadable() const { return unreadable_; }
   // The directories of this source where a file system is mounted, as the log knows them.
   const std::set<std::string>& mounts() const { return mounts_; }
+  MissingState missing() const { return missing_; }
+  // The items of the files that the log has, and that a takeover has not restored. There are none
+  // once the log has a recovery point after that takeover.
+  Result<std::set<std::string>> ReadLeftOut();
   // The package that a path belongs to now.
   std::string PackageOf(const std::string& path) const;
 
@@ -122,6 +127,7 @@ class Recorder {
   Result<std::map<std::string, std::string>> ReadFacts(const std::string& prefix);
   // Records mounts(), as item mounts/SOURCE.
   Status RecordMounts(std::set<std::string> mounts);
+  Status RecordMissing(MissingState missing);
 
   // Is called with the reason while an append waits for the log, and with OK when it has
   // succeeded. Set it before you record or delete anything.
@@ -146,6 +152,7 @@ class Recorder {
   Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
   Result<bool> LeaveToOther(const std::string& package, const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
+  Status LoadMountsAndMissing(const v1::AsOf& as_of);
   Status LoadSuspects(const v1::AsOf& as_of);
   Result<bool> IsEarlierVersion(const files::KnownFile& file, const Digest& sha256);
   files::TrustedVersion LastTrusted(const files::KnownFile& file) const;
@@ -183,6 +190,7 @@ class Recorder {
   std::set<std::string> written_;   // see NoteEvents
   std::set<std::string> unhashed_;  // see RecallDamage
   std::set<std::string> mounts_;
+  MissingState missing_ = MissingState::kFew;
   uint64_t unreadable_ = 0;
   std::set<std::string> others_;  // the other directories of the log that are not retired
   // The package of each of their paths, at the time when they were listed.

@@ -91,6 +91,7 @@ class DocumentsSource::Capture {
     if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
     if (canary_.WriteIfDue(tree, {other_root_, confirmed_})) candidates_.Touch(kCanaryFile);
     if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
+    RETURN_IF_ERROR(deletions_.NoteMissing());
     const Status space = source_->check_space();
     facts_.needs_operator = !space.ok();
     RETURN_IF_ERROR(RecordReady(tree, space));
@@ -180,7 +181,6 @@ class DocumentsSource::Capture {
 
   void Recognize(const Tree& tree) {
     confirmed_ = confirmation_.IsNew(tree, facts_.started_us);
-    if (deletions_.IsApproved(facts_.held_deletions)) confirmed_ = true;
     // A directory that was mounted late or restored has the log's canary, or lacks no file.
     const bool is_whole = last_root_ == tree.id() && reconcile_at_ns_ != 0 && vanished_.empty();
     other_root_ = root_ && root_ != tree.id() &&
@@ -328,10 +328,6 @@ class DocumentsSource::Capture {
     Publish("reconciling");
     scan_began_us_ = WallUs();
     const int64_t began_ns = scan_began_ns_ = MonoNs();
-    if (vanished_.empty() && (!facts_.remote || began_ns >= reset_count_at_ns_)) {
-      deletions_.ResetCount();
-      reset_count_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
-    }
     rewritten_.merge(files::MayHaveGoneBack(tree, known_));
     files::TreeScan scan = Scan(tree, "");
     rollback_.NoteScan(scan);
@@ -471,7 +467,7 @@ class DocumentsSource::Capture {
   Status DeleteVanished(const Tree& tree) {
     deleter_.CheckExcluded(tree, nullptr);
     const Deleter::Turn turn{
-        confirmed_, other_root_, /*rereading=*/rereader_.due_ns() != INT64_MAX,
+        confirmed_, other_root_,
         watermark_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_)};
     ASSIGN_OR_RETURN(const std::vector<std::string> paths, deleter_.Continue(tree, turn));
     facts_.deleted += paths.size();
@@ -548,7 +544,7 @@ class DocumentsSource::Capture {
   std::set<std::string> rewritten_;  // they look as in the log, but may have another content
   ChangeHints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
-  DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->mailbox.get()};
+  DeletionGate deletions_{&options_, &recorder_, &vanished_};
   Deleter deleter_{{options_, known_, deletions_, vanished_, candidates_, recorder_.disk(),
                     std::bind_front(&Capture::Skips, this),
                     std::bind_front(&CaptureTroubles::NoteLink, &troubles_),
@@ -576,7 +572,6 @@ class DocumentsSource::Capture {
   // When the next full scan is due. 0: at once, and events may be missing, so nothing may be
   // concluded from their absence until that scan.
   int64_t reconcile_at_ns_ = 0;
-  int64_t reset_count_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   CanaryWriter canary_{&options_, &known_, &writer_, &facts_};
 };
 

@@ -5,9 +5,8 @@
 // finds what the events missed. A file is recorded after it has not changed for `settle_ms`.
 //
 // A directory that is not mounted, or that was exchanged, looks as if all its files were deleted.
-// So deletions are believed only if it is certainly the same directory, and if not too many files
-// vanish at once. Other deletions are held back and reported, until an operator confirms them
-// (kConfirmFile).
+// So deletions are believed only if it is certainly the same directory (deletion_gate.h). Other
+// deletions are held back and reported, until an operator confirms them (kConfirmFile).
 //
 // The order in a turn matters. The events are read after its start time is taken, so that the
 // recovery point may reach that time. The directory is recognized and the writer is checked before
@@ -39,9 +38,6 @@
 #include "tools/common/files/upload.h"
 #include "tools/common/mapping/mapping.h"
 
-namespace kembar::agent {
-class DeletionMailbox;
-}
 namespace kembar::client {
 class WriterGate;
 }
@@ -129,8 +125,6 @@ class DocumentsSource {
   std::string description;
   // Called by Run when something fails (`good` is false) or works again. Set it before Run.
   NoteFn on_note = [](bool, const std::string&) {};
-  // Receives the deletions that are held back, and may allow them. Null: none. Set it before Run.
-  std::shared_ptr<agent::DeletionMailbox> mailbox;
   // Called by Run with each version that it has recorded. Set it before Run.
   std::function<void(const std::string& path, const files::KnownVersion&)> on_recorded =
       [](const std::string&, const files::KnownVersion&) {};

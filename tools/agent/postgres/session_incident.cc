@@ -75,8 +75,8 @@ Status AppendStopping(const std::string& source, IncidentKind kind, LackingRows 
                .last_good_time_us = records->boundary.value_or(history::Version()).time_us});
   const uint64_t rows = lacking.missing + lacking.differing;
   if (std::exchange(incident.lost, rows) == rows) return {};
-  RETURN_IF_ERROR(incidents::LossAppraiser().Describe(records->incident_reader,
-                                                      std::move(lacking.packages), {}, &incident));
+  RETURN_IF_ERROR(incidents::LossAppraiser().Describe(
+      records->incident_reader, {.packages = std::move(lacking.packages)}, {}, &incident));
   RETURN_IF_ERROR(records->Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))}));
   LogError("{}", AlarmText(IncidentAlarm(incident)));
   records->open = std::move(incident);

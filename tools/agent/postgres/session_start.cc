@@ -134,7 +134,7 @@ Component MakePostgres(const common::AgentConfig& config, FirstStart first) {
   writing = WithAuditsOwed(std::move(writing), config, config.postgres->Source(),
                            config.postgres->audit_every_s);
   return WithIncidents(std::move(writing), config, config.postgres->Source(),
-                       config.postgres->incidents, nullptr);
+                       config.postgres->incidents);
 }
 
 // The order matters:

@@ -90,15 +90,4 @@ std::vector<std::string> FirstPaths(const std::vector<const std::set<std::string
 // An operator creates this file in the directory to confirm deletions. It is valid once.
 inline constexpr char kConfirmFile[] = ".kembar-confirm-deletions";
 
-// How many files may vanish at once without an operator's confirmation.
-struct DeletionLimit {
-  uint64_t percent = 20;  // this share of all files is allowed
-  uint64_t min = 100;     // fewer files than this are always allowed
-
-  bool IsExceeded(uint64_t lost, uint64_t all) const {
-    return lost >= min && lost * 100 > all * percent;
-  }
-  bool operator==(const DeletionLimit&) const = default;
-};
-
 }  // namespace kembar::files

@@ -21,7 +21,6 @@ struct SourceOptions {
   int64_t canary_every_s = 300;      // 0: off
   std::vector<std::string> exclude;  // patterns that mapping::PathPattern accepts
   uint64_t upload_limit = 0;         // bytes a second; 0: no limit
-  DeletionLimit mass_delete;
   IncidentRules incidents = {};
   int64_t audit_every_s = 86'400;             // 0: only when asked for
   uint64_t audit_limit = uint64_t{32} << 20;  // bytes a second that an audit reads; 0: no limit
@@ -32,7 +31,6 @@ struct SourceOptions {
 
 struct DirectoryStandbyOptions {
   std::string dir;
-  DeletionLimit mass_delete;
   bool operator==(const DirectoryStandbyOptions&) const = default;
 };
 

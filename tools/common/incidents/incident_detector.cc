@@ -12,6 +12,7 @@
 #include "replicator/schema/database_items.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/missing_files.h"
 #include "replicator/schema/other_data.h"
 #include "replicator/schema/writer.h"
 #include "tools/common/client/ignored.h"
@@ -22,13 +23,13 @@ namespace {
 constexpr int64_t kJudgeSecondUs = 1'000'000;
 // A job may empty a table in one transaction, and fill it ten seconds later.
 constexpr int64_t kRefillUs = 11 * kJudgeSecondUs;
-// What the capture says of held deletions may come this much before or after its records.
+// The files of one loss arrive in several batches.
 constexpr int64_t kFilesSettleUs = 2 * kJudgeSecondUs;
 // The missing rows may be in a table that the agent has not read yet.
 constexpr int64_t kUnreadUs = 60 * kJudgeSecondUs;
 // A table that loses rows was last good before the agent saw it change, unless that is long ago.
 constexpr int64_t kTableChangedUs = 600 * kJudgeSecondUs;
-// An expiry becomes an incident if its table is empty within this time.
+// An earlier release may have replaced its expiry by an incident within this time.
 constexpr int64_t kExpiryWatchedUs = 3'600 * kJudgeSecondUs;
 constexpr std::string_view kKembarRows = "row/kembar.";
 
@@ -54,6 +55,7 @@ IncidentDetector::IncidentDetector(std::string source, IncidentRules rules, Star
       rules_(rules),
       files_(source_.starts_with(kDocumentsSources)),
       claim_item_(WriterItemName(source_, WriterItem::kClaim)),
+      missing_item_(MissingFilesItem(source_)),
       quiet_until_(start.quiet_until),
       ledger_(files_ ? LossLedger::Of::kFiles : LossLedger::Of::kRows, rules),
       registry_(std::move(start.registry)),
@@ -61,7 +63,9 @@ IncidentDetector::IncidentDetector(std::string source, IncidentRules rules, Star
       log_time_us_(start.point.time_us),
       accepts_step_(!start.copied),
       find_destinations_(std::move(start.find_destinations)),
-      find_needed_(std::move(start.find_needed)) {}
+      find_needed_(std::move(start.find_needed)) {
+  ledger_.SetAccepted(registry_.routines());
+}
 
 std::vector<std::string> IncidentDetector::Prefixes() const {
   if (files_) return {kDocumentPrefix};
@@ -110,7 +114,6 @@ void IncidentDetector::SetBack(int64_t time_us) {
   }
   lost_us_ = std::min(lost_us_, Now());
   if (much_since_us_) much_since_us_ = std::min(*much_since_us_, Now());
-  for (DetectedIncident& finding : findings_) finding.back_since_us.reset();
   ledger_.SetBack(time_us);
   registry_.SetBack(time_us);
 }
@@ -119,22 +122,13 @@ void IncidentDetector::TakeOwnItem(const v1::Record& record) {
   if (record.kind() != v1::RECORD_KIND_PUT || record.package() != kNoPackage) return;
   registry_.Take(record.item(), record.payload(), record.index(), RecordTime(record),
                  record.source());
+  if (record.item().starts_with(kRoutinePrefix)) ledger_.SetAccepted(registry_.routines());
   if (const Acceptance acceptance = registry_.AcceptanceOf(source_);
       acceptance.index == record.index()) {
     if (acceptance.left_out) return;  // the ledger has none of these files
     accepts_step_ = true;
     accepted_deletions_ = acceptance.deletions;
-    if (!files_ || acceptance.deletions == 0) return;
-    // No person has looked at an accepted clean-up, so it excuses no other deletions.
-    if (Drop([](const DetectedIncident& one) {
-          return one.incident.expiry && one.incident.held > 0;
-        }) > 0) {
-      ledger_.Hold({}, point_, Now(), /*hidden=*/false);
-    } else {
-      ledger_.ForgiveDeletions();
-    }
-    hidden_.reset();
-    changed_ = true;
+    return;
   }
   for (const Incident& incident : registry_.AllAndExpiries(source_)) {
     if (IsFoundByCapture(incident.kind)) continue;
@@ -148,10 +142,8 @@ void IncidentDetector::TakeOwnItem(const v1::Record& record) {
         found->incident = incident;
       } else {
         if (unsought_ > 0) ExcuseLosses();  // otherwise the incident claims moved rows too
-        const uint32_t claim = ledger_.Open({incident.last_good_index, incident.last_good_time_us},
-                                            {.logged = true,
-                                             .hidden = incident.kind == IncidentKind::kHidden,
-                                             .awaits_held = incident.held > 0 && !held_});
+        const uint32_t claim =
+            ledger_.Open({incident.last_good_index, incident.last_good_time_us}, /*logged=*/true);
         findings_.push_back({.incident = incident, .loss = {}, .claim = claim});
         much_since_us_.reset();
       }
@@ -225,14 +217,6 @@ void IncidentDetector::EndRewind(bool compared) {
   EndStep(log_time_us_, log_time_us_, /*accepted=*/false);
 }
 
-std::set<std::string> IncidentDetector::LeftOut() const {
-  std::set<std::string> items;
-  for (const auto& [item, difference] : back_.files) {
-    if (!difference.restored) items.insert(item);
-  }
-  return items;
-}
-
 void IncidentDetector::TakeTable(const std::string& item, const std::string& payload,
                                  uint64_t index, int64_t time_us) {
   capture::TableRecord record = capture::TableRecord::Of(item, payload, index, time_us);
@@ -263,8 +247,14 @@ bool IncidentDetector::NoteModified(const std::string& item, const Document& doc
 bool IncidentDetector::ExcuseLosses() {
   const auto find = [this](const LostRows& rows) { return find_destinations_(rows, point_.index); };
   if (find_destinations_ && !ledger_.KeepFound(find).ok()) return false;
-  if (find_needed_ && !ledger_.KeepToNeededFiles(std::bind_front(find_needed_, point_.index)).ok())
-    return false;
+  // Rows may have gone together with their files, and a row may reach the log after its file.
+  const auto find_needed = [this](uint64_t before) -> Result<std::unordered_set<uint64_t>> {
+    ASSIGN_OR_RETURN(std::unordered_set<uint64_t> needed, find_needed_(before));
+    ASSIGN_OR_RETURN(std::unordered_set<uint64_t> now, find_needed_(point_.index));
+    needed.merge(now);
+    return needed;
+  };
+  if (find_needed_ && !ledger_.KeepToNeededFiles(find_needed).ok()) return false;
   unsought_ = 0;
   return true;
 }
@@ -307,8 +297,13 @@ void IncidentDetector::TakeOfDirectory(const v1::Record& record) {
   const bool deletes = record.kind() == v1::RECORD_KIND_DELETE;
   if (deletes) ++step_deletions_;
   if (back_.files.erase(item) > 0) back_at_ = record.index();
+  if (item == missing_item_) {
+    const bool many = DecodeMissingState(record.payload()) == MissingState::kMany;
+    missing_since_ = many ? std::optional(point_) : std::nullopt;
+  }
+  const LogPoint before = missing_since_.value_or(point_);
   if (IsOfficeFile(item) && deletes) {
-    ledger_.Delete({item, record.package(), {}}, point_);
+    ledger_.Delete({item, record.package(), {}}, before);
   } else if (IsOfficeFile(item)) {
     const Result<Document> document = DecodeDocument(record.payload());
     if (document.ok()) {
@@ -320,7 +315,7 @@ void IncidentDetector::TakeOfDirectory(const v1::Record& record) {
                    ContentNumber(AsBytes(document->sha256)),
                    newer,
                    NoteModified(item, *document)},
-                  point_);
+                  before);
     }
   }
   if (!record.batch_end()) return;
@@ -358,22 +353,6 @@ bool IncidentDetector::IsRefilling() const {
   return ledger_.is_gaining() && log_time_us_ - step_began_us_ < kUnreadUs;
 }
 
-void IncidentDetector::Hold(std::vector<std::string> items, const LogPoint& before, bool hidden) {
-  held_ = items.size();
-  // The capture cannot miss a restored file that the log has deleted.
-  for (const auto& [item, difference] : back_.files) {
-    if (hidden && !difference.logged) items.push_back(item);
-  }
-  changed_ = true;
-  lost_us_ = Now();
-  // The log still has all held files, so the present is a good recovery point for a second loss.
-  const bool second =
-      std::ranges::any_of(findings_, [](const DetectedIncident& one) { return one.loss.held > 0; });
-  ledger_.Hold(items, second ? point_ : before, lost_us_, hidden);
-  hidden_.reset();
-  if (hidden && ledger_.HoldsUnclaimed()) hidden_ = second ? point_ : before;
-}
-
 void IncidentDetector::Conclude() { Check(INT64_MAX); }
 
 // A check reads all steps of a day, so there is a pause after it that grows with their number.
@@ -397,14 +376,14 @@ void IncidentDetector::Check(int64_t now_us) {
   std::erase_if(young_, [this](const auto& one) { return one.second <= log_time_us_ - kDayUs; });
   Update();
   const std::optional<Loss> loss = ledger_.Judge();
-  if (!loss && !hidden_) return much_since_us_.reset();
+  if (!loss) return much_since_us_.reset();
   if (!much_since_us_) much_since_us_ = lost_us_;
   // A job may empty one table after the other, and each has its own time to be filled.
-  if (loss && !files_) much_since_us_ = std::max(*much_since_us_, loss->began_us);
+  if (!files_) much_since_us_ = std::max(*much_since_us_, loss->began_us);
   const bool unread = std::ranges::any_of(tables_.by_name(), [this](const auto& table) {
     return MarkedWithin(table.first, kUnreadUs).has_value();
   });
-  const bool may_refill = !files_ && !(loss && loss->by_move);
+  const bool may_refill = !files_ && !loss->by_move;
   if (now_us < *much_since_us_ + (!may_refill ? kFilesSettleUs : unread ? kUnreadUs : kRefillUs))
     return;
   // Records that are read again open no incident, because the log already has those of that time.
@@ -414,7 +393,7 @@ void IncidentDetector::Check(int64_t now_us) {
     if (!concludes) return;
   }
   if (quiet) return;
-  Open(loss ? *loss : Loss{.last_good = hidden_.value_or(point_)});
+  Open(*loss);
   changed_ = true;  // an earlier loss may be much by itself
 }
 
@@ -428,53 +407,29 @@ void IncidentDetector::Open(const Loss& loss) {
   const LogPoint last_good = mixed ? back_.as_of : loss.last_good;
   uint64_t id = last_good.index + 1;
   while (ids.contains(std::to_string(id))) ++id;
-  const IncidentKind of_files = hidden_ ? IncidentKind::kHidden : IncidentKind::kFilesLost;
+  const IncidentKind kind = files_ ? IncidentKind::kFilesLost : IncidentKind::kRowsLost;
   findings_.push_back({.incident = {.id = std::to_string(id),
                                     .source = source_,
-                                    .kind = files_ ? of_files : IncidentKind::kRowsLost,
+                                    .kind = kind,
                                     .time_us = log_time_us_,
                                     .last_good_index = last_good.index,
                                     .last_good_time_us = last_good.time_us},
                        .loss = {},
-                       .claim = ledger_.Open(last_good, {.hidden = hidden_.has_value()})});
-  hidden_.reset();
+                       .claim = ledger_.Open(last_good, /*logged=*/false)});
   much_since_us_.reset();
   Update();
 }
 
 void IncidentDetector::Update() {
-  for (DetectedIncident& finding : findings_) {
-    Incident& incident = finding.incident;
-    finding.loss = ledger_.Missing(finding.claim);
-    if (finding.loss.held > 0) incident.held = std::max(incident.held, held_.value_or(0));
-    const bool back = finding.loss.back && (!files_ || held_);
-    finding.back_since_us =
-        back ? std::optional(finding.back_since_us.value_or(log_time_us_)) : std::nullopt;
-    finding.restored = back && (!files_ || log_time_us_ - *finding.back_since_us >= kFilesSettleUs);
-    if (back && !finding.restored) changed_ = true;
-  }
-  Drop([this](const DetectedIncident& one) {
+  for (DetectedIncident& finding : findings_) finding.loss = ledger_.Missing(finding.claim);
+  std::erase_if(findings_, [this](const DetectedIncident& one) {
     const Incident& incident = one.incident;
     // An incident that the log does not have yet needs no record to end it.
-    if (incident.index == 0) return one.loss.back;
-    return incident.expiry && incident.held == 0 && !Outgrows(one.loss, incident) &&
-           log_time_us_ - incident.time_us > kExpiryWatchedUs;
+    const bool is_over = incident.expiry ? log_time_us_ - incident.time_us > kExpiryWatchedUs
+                                         : incident.index == 0 && one.loss.back;
+    if (is_over) ledger_.Close(one.claim);
+    return is_over;
   });
-}
-
-size_t IncidentDetector::Drop(const std::function<bool(const DetectedIncident&)>& is_over) {
-  return std::erase_if(findings_, [&](const DetectedIncident& finding) {
-    if (!is_over(finding)) return false;
-    ledger_.Close(finding.claim);
-    return true;
-  });
-}
-
-std::optional<std::unordered_set<uint64_t>> IncidentDetector::DeletedDuring(
-    const DetectedIncident& finding) const {
-  if (std::ranges::count(findings_, finding.claim, &DetectedIncident::claim) == 0)
-    return std::nullopt;
-  return ledger_.DeletedDuring(finding.claim);
 }
 
 }  // namespace kembar::incidents

@@ -10,7 +10,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -29,15 +28,8 @@ namespace kembar::incidents {
 struct DetectedIncident {
   Incident incident;  // as the log has it, or a new one
   Loss loss;
-  bool restored = false;  // nothing is missing any more
   uint32_t claim = 0;     // its number in the ledger
-  std::optional<int64_t> back_since_us = {};
 };
-
-// Whether the loss is more than what was judged to be this expiry.
-inline bool Outgrows(const Loss& loss, const Incident& expiry) {
-  return loss.claimed > expiry.lost || loss.emptied;
-}
 
 class IncidentDetector {
  public:
@@ -65,24 +57,15 @@ class IncidentDetector {
   void Take(const v1::Record& record);
   // Says that this much time has passed without a record.
   void Wait(int64_t us);
-  // Replaces the deletions that the capture of a directory holds back. They were noticed after
-  // `before`. `hidden`: a mount is the cause.
-  void Hold(std::vector<std::string> items, const LogPoint& before, bool hidden);
   // Judges now, without waiting for further records.
   void Conclude();
 
   // The incidents that have not ended, in the order in which they were found.
   const std::vector<DetectedIncident>& findings() const { return findings_; }
-  // See LossLedger::DeletedDuring. Nothing: the finding has ended meanwhile.
-  std::optional<std::unordered_set<uint64_t>> DeletedDuring(const DetectedIncident& finding) const;
   // Whether the log still differs from the folder that a takeover has restored.
   bool is_rewinding() const { return !back_.files.empty(); }
-  // The items of the files that this takeover has left out, and that the log still has.
-  std::set<std::string> LeftOut() const;
   const IncidentRegistry& registry() const { return registry_; }
   const LogPoint& point() const { return point_; }
-  // The present time by the clock of the log.
-  int64_t log_time_us() const { return log_time_us_; }
 
  private:
   // The present time by the clock of the source.
@@ -107,13 +90,12 @@ class IncidentDetector {
   void Check(int64_t now_us);
   void Open(const Loss& loss);
   void Update();
-  size_t Drop(const std::function<bool(const DetectedIncident&)>& is_over);
   void SetBack(int64_t time_us);
 
   const std::string source_;
   const IncidentRules rules_;
   const bool files_;
-  const std::string claim_item_;
+  const std::string claim_item_, missing_item_;
   const uint64_t quiet_until_;
   LossLedger ledger_;
   IncidentRegistry registry_;
@@ -147,8 +129,7 @@ class IncidentDetector {
   TakeoverRewind back_;   // it keeps the files that the new agent has not recorded yet
   uint64_t back_at_ = 0;  // since this record, the log has nothing that was left out
 
-  std::optional<uint64_t> held_;    // how many deletions are held back; nothing: not known yet
-  std::optional<LogPoint> hidden_;  // files are hidden since this point
+  std::optional<LogPoint> missing_since_;  // see MissingState::kMany
   bool changed_ = false;            // since the last check
   // The items lost since the last check.
   uint64_t unjudged_ = 0;

@@ -2,6 +2,7 @@
 #include "tools/common/incidents/incident_reader.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "node/service/log.h"
@@ -15,7 +16,6 @@
 #include "tools/common/client/needs.h"
 #include "tools/common/client/read_incidents.h"
 #include "tools/common/history/log_reader.h"
-#include "tools/common/incidents/expiry.h"
 #include "tools/common/incidents/moved_rows.h"
 
 namespace kembar::incidents {
@@ -199,6 +199,20 @@ Result<std::vector<TakeoverRewind>> ReadOrdersToMove(const IncidentReader& incid
   return std::vector<TakeoverRewind>();  // what cannot be judged is an incident
 }
 
+// The encoded paths that these files outside the packages had at this record.
+Result<std::vector<std::string>> ReadPaths(const IncidentReader& incident_reader, uint64_t index,
+                                           const std::vector<uint64_t>& files) {
+  const std::unordered_set<uint64_t> ids(files.begin(), files.end());
+  std::vector<std::string> paths;
+  const auto take = [&](const history::Version& file) {
+    if (ids.contains(LossId(file.item))) paths.push_back(ParseItem(file.item).key);
+    return Status();
+  };
+  history::LogReader log(incident_reader.node, incident_reader.log);
+  RETURN_IF_ERROR(log.List({kNoPackage, kDocumentPrefix, history::AtIndex(index)}, take));
+  return paths;
+}
+
 }  // namespace
 
 Result<v1::Record> IncidentReader::RecordAt(uint64_t index) const {
@@ -301,31 +315,46 @@ Result<std::vector<Incident>> IncidentReader::FindUnwritten(const IncidentRegist
     RETURN_IF_ERROR(client::ReadRecords(node.get(), request, client::Deadline::Never(), take));
     detector->Conclude();
     for (const DetectedIncident& finding : detector->findings()) {
-      const bool grown = finding.incident.expiry && Outgrows(finding.loss, finding.incident);
-      if (finding.incident.index != 0 && !grown) continue;
-      Incident incident = finding.incident;
-      incident.index = 0;
+      if (finding.incident.index != 0) continue;
+      Incident& incident = found.emplace_back(finding.incident);
       incident.lost = finding.loss.lost;
       incident.tables = finding.loss.tables;
-      RETURN_IF_ERROR(
-          LossAppraiser().Describe(*this, finding.loss.packages, finding.loss.files, &incident));
-      history::LogReader reader(node, log);
-      const ExpiryQuestion question{
-          finding.loss, detector->DeletedDuring(finding).value_or(std::unordered_set<uint64_t>()),
-          registry.routines(), note.rules};
-      // What cannot be judged is an incident.
-      const bool expiry = JudgeExpiry(&reader, question, &incident).ok() && incident.expiry;
-      if (!expiry || !grown) found.push_back(std::move(incident));
+      RETURN_IF_ERROR(LossAppraiser().Describe(*this, finding.loss, note.rules, &incident));
     }
   }
   return found;
 }
 
+std::vector<std::string> FoldersOfLoss(const std::vector<std::string>& paths, uint64_t min) {
+  constexpr size_t kFoldersMax = 20;
+  struct Folder {
+    std::string path;  // the deepest one that has all these files
+    uint64_t files = 0;
+  };
+  std::map<std::string, Folder> by_top;
+  for (const std::string& path : paths) {
+    Folder& folder = by_top.try_emplace(path.substr(0, path.find('/') + 1), path).first->second;
+    folder.path.erase(std::ranges::mismatch(folder.path, path).in1, folder.path.end());
+    folder.path.resize(folder.path.rfind('/') + 1);
+    ++folder.files;
+  }
+  std::vector<Folder> all(std::from_range, std::views::values(by_top));
+  std::ranges::stable_sort(all, std::greater(), &Folder::files);
+  std::vector<std::string> folders;
+  uint64_t elsewhere = paths.size();
+  for (const Folder& folder : all) {
+    if (folder.path.empty() || folders.size() == kFoldersMax) return {};
+    folders.push_back(folder.path);
+    elsewhere -= folder.files;
+    if (elsewhere < min) break;
+  }
+  return folders;
+}
+
 // Values come from the last good record, because the incident may have destroyed them since. They
 // are cached for that record. `index_` is set last, so a failed reading is repeated.
-Status LossAppraiser::Describe(const IncidentReader& incident_reader,
-                               std::set<std::string> packages, const std::vector<uint64_t>& files,
-                               Incident* incident) {
+Status LossAppraiser::Describe(const IncidentReader& incident_reader, const Loss& loss,
+                               const IncidentRules& rules, Incident* incident) {
   constexpr size_t kExamples = 10;
   if (index_ != incident->last_good_index) {
     *this = {};
@@ -343,7 +372,8 @@ Status LossAppraiser::Describe(const IncidentReader& incident_reader,
     }
     index_ = incident->last_good_index;
   }
-  for (const uint64_t file : files) {
+  std::set<std::string> packages = loss.packages;
+  for (const uint64_t file : loss.files) {
     if (const auto need = needs_.find(file); need != needs_.end()) packages.insert(need->second);
   }
   packages.erase(kNoPackage);
@@ -357,6 +387,10 @@ Status LossAppraiser::Describe(const IncidentReader& incident_reader,
     return CompareDecimals(values_.at(a), values_.at(b)) > 0;
   });
   incident->examples.resize(std::min(packages.size(), kExamples));
+  incident->folders.clear();
+  if (!packages.empty() || loss.files.empty()) return {};
+  ASSIGN_OR_RETURN(const auto paths, ReadPaths(incident_reader, index_, loss.files));
+  incident->folders = FoldersOfLoss(paths, rules.min);
   return {};
 }
 

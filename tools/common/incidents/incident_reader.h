@@ -39,14 +39,18 @@ struct IncidentReader {
                                               uint64_t newest) const;
 };
 
+// The folders in which most of these files were, so that fewer than `min` were elsewhere. Each is
+// as deep as possible, and ends with '/'. There are none if that takes too many, or the top folder.
+std::vector<std::string> FoldersOfLoss(const std::vector<std::string>& paths, uint64_t min);
+
 // Says what packages were worth at a last good recovery point. It reads them once for each such
 // point.
 class LossAppraiser {
  public:
-  // Sets `packages`, `value` and `examples` of the incident. `files` are the LossIds of lost files:
-  // the packages whose rows name them count too.
-  Status Describe(const IncidentReader& incident_reader, std::set<std::string> packages,
-                  const std::vector<uint64_t>& files, Incident* incident);
+  // Sets `packages`, `value`, `examples` and `folders` of the incident. The packages whose rows
+  // name a lost file count too.
+  Status Describe(const IncidentReader& incident_reader, const Loss& loss,
+                  const IncidentRules& rules, Incident* incident);
 
  private:
   uint64_t index_ = 0;

@@ -28,7 +28,7 @@ class LossLedger::Tally {
  public:
   explicit Tally(const LossLedger& ledger)
       : ledger_(ledger),
-        all_(static_cast<int64_t>(ledger.living_.size()) - std::ssize(ledger.held_.gone)),
+        all_(static_cast<int64_t>(ledger.living_.size())),
         packages_(ledger.living_packages_) {}
 
   void Add(const Step& step) {
@@ -39,7 +39,7 @@ class LossLedger::Tally {
         AddClaimed(gone.group);
       } else if (Shift(gone.group, 1) > 0) {
         if (gone.old_upload) old_uploads_.insert(gone.was.name);
-        if (gone.was.package != 0) Harm(gone, /*held=*/&step == &ledger_.held_);
+        if (gone.was.package != 0) Harm(gone);
       }
     }
   }
@@ -67,7 +67,7 @@ class LossLedger::Tally {
 
  private:
   struct Harmed {
-    uint64_t deleted = 0, held = 0;
+    uint64_t deleted = 0, overwritten = 0;
     bool ruined = false;
   };
 
@@ -101,8 +101,8 @@ class LossLedger::Tally {
   }
 
   // A package is ruined when half of its items are gone, or its rows in a table that is empty now.
-  // `half` is deleted + held >= (living + deleted) / 2, because it had living + deleted items.
-  void Harm(const Gone& gone, bool held) {
+  // `half` is deleted + overwritten >= (living + deleted) / 2, because it had living + deleted.
+  void Harm(const Gone& gone) {
     // A later incident has reduced `living`, so a small earlier loss would look like half a
     // package.
     if (before_claim_) return;
@@ -110,9 +110,9 @@ class LossLedger::Tally {
     const auto [entry, is_new] = harmed_.try_emplace(gone.was.package);
     Harmed& harmed = entry->second;
     if (is_new && living == 0) ++packages_;
-    ++(held || gone.overwritten ? harmed.held : harmed.deleted);  // these still count as living
+    ++(gone.overwritten ? harmed.overwritten : harmed.deleted);
     const bool emptied = ledger_.of_ == Of::kRows && ledger_.tables_.all[gone.group].items == 0;
-    const bool half = harmed.deleted + 2 * harmed.held >= living;
+    const bool half = harmed.deleted + 2 * harmed.overwritten >= living;
     if ((emptied || half) && !std::exchange(harmed.ruined, true)) ++ruined_;
   }
 
@@ -149,7 +149,9 @@ void LossLedger::CountAs(uint32_t table, uint32_t group) {
 
 void LossLedger::SetRoot(std::string_view table, std::string_view root) {
   const uint32_t number = tables_.NumberOf(table);
-  if (!tables_.all[number].had_package) CountAs(number, tables_.NumberOf(root));
+  const uint32_t of_root = tables_.NumberOf(root);
+  tables_.all[number].root = of_root;
+  if (!tables_.all[number].had_package) CountAs(number, of_root);
 }
 
 void LossLedger::Insert(const LivingItems::Entry& entry, uint32_t table) {
@@ -228,6 +230,7 @@ void LossLedger::Put(const Item& item, const LogPoint& before) {
               .overwritten = true,
               .kept = restores,
               .by_move = by_move,
+              .accepted = !restores && IsAcceptedFile(item.name, *was),
               .old_upload = item.replaces_old},
              before);
   }
@@ -243,10 +246,16 @@ void LossLedger::Delete(const Item& item, const LogPoint& before, std::string_vi
   const uint32_t table = tables_.NumberOf(item.table);
   Remove(was, table);
   const uint32_t heir = GroupOf(tables_.NumberOf(new_name));
+  const bool by_move = IsCompared(was.name);
+  const std::optional<uint32_t> cleaned = by_move ? std::nullopt : AcceptedTableOf(table);
+  if (cleaned) cleaned_.insert(*cleaned);
   NoteGone({.was = was,
             .group = of_ == Of::kRows ? GroupOf(table) : was.content,
             .heir = heir != GroupOf(table) ? heir : 0,
-            .by_move = IsCompared(was.name)},
+            .kept = cleaned.has_value(),
+            .scratch = cleaned.has_value(),
+            .by_move = by_move,
+            .accepted = cleaned || IsAcceptedFile(item.name, was)},
            before);
 }
 
@@ -260,11 +269,8 @@ uint64_t LossLedger::EndStep(int64_t time_us, bool intended) {
          std::ranges::none_of(claims_, is_claimed)) {
     steps_.pop_front();
   }
-  if (!step.gone.empty()) {  // a file that has another content now is not held any more
-    std::erase_if(held_.gone, [this](const Gone& gone) {
-      const LivingItems::Entry* const now = living_.Find(gone.was.name);
-      return now == nullptr || now->content != gone.was.content;
-    });
+  for (const uint32_t table : std::exchange(cleaned_, {})) {
+    if (!intended) CountIfEmptied(table, &step);
   }
   if (intended) step.gone.clear();
   if (intended && claims_.empty()) return 0;  // otherwise its gains may be a restore
@@ -292,7 +298,6 @@ void LossLedger::SetBack(int64_t time_us) {
     limit(&step.time_us);
     limit(&step.before.time_us);
   }
-  limit(&held_.time_us);
   limit(&worked_us_);
   for (auto& [number, claim] : claims_) {
     for (auto& [table, lost_us] : claim.lost_us) limit(&lost_us);
@@ -300,7 +305,7 @@ void LossLedger::SetBack(int64_t time_us) {
 }
 
 std::vector<const LossLedger::Step*> LossLedger::NewestFirst() const {
-  std::vector<const Step*> steps = {&held_};
+  std::vector<const Step*> steps;
   for (auto step = steps_.rbegin(); step != steps_.rend(); ++step) steps.push_back(&*step);
   return steps;
 }
@@ -318,10 +323,13 @@ std::optional<Loss> LossLedger::FindOnset() const {
   double best = 0;
   int64_t best_us = 0;
   uint64_t lost = 0;  // since the onset
+  const auto is_open = [](const Gone& one) {
+    return one.claim == 0 && !(one.accepted && one.kept);
+  };
   for (const Step* step : NewestFirst()) {
     if (newest != nullptr && step->time_us < newest->time_us - kDayUs) break;
     tally.Add(*step);
-    if (std::ranges::count(step->gone, 0U, &Gone::claim) == 0) continue;
+    if (std::ranges::none_of(step->gone, is_open)) continue;
     if (newest == nullptr) newest = step;
     if (core == nullptr) {
       const std::optional<uint64_t> share = tally.Much();
@@ -347,10 +355,7 @@ std::optional<Loss> LossLedger::FindOnset() const {
     lost = tally.lost();
   }
   if (onset == nullptr) return std::nullopt;
-  const bool held_first = HoldsUnclaimed() && held_.before.index < onset->before.index;
-  return Loss{.last_good = held_first ? held_.before : onset->before,
-              .lost = lost,
-              .began_us = onset->time_us};
+  return Loss{.last_good = onset->before, .lost = lost, .began_us = onset->time_us};
 }
 
 // A deleted item is kept if its content lives on. Each living item stands in for one deleted item.
@@ -367,7 +372,6 @@ void LossLedger::KeepMoved() {
     if (const auto found = copies.find(entry.content); found != copies.end())
       ++found->second.living;
   });
-  for (const Gone& gone : held_.gone) --copies[gone.was.content].living;
   for (Step& step : steps_) {
     for (const Gain& gain : step.gains) {
       const auto found = of_ == Of::kFiles ? copies.find(gain.group) : copies.end();
@@ -379,7 +383,7 @@ void LossLedger::KeepMoved() {
       const bool may_be_moved =
           !gone.overwritten && !gone.by_move && living_.Find(gone.was.name) == nullptr;
       if (may_be_moved && gone.claim == 0 && same.used < same.living) gone.kept = true;
-      if (gone.kept && gone.heir == 0) ++same.used;
+      if (gone.kept && gone.heir == 0 && !gone.accepted) ++same.used;
     }
   }
 }
@@ -415,18 +419,6 @@ void LossLedger::KeepScratch() {
       }
     }
   }
-}
-
-Status LossLedger::KeepToNeededFiles(
-    const std::function<Result<std::unordered_set<uint64_t>>()>& find) {
-  auto all = steps_ | std::views::transform(&Step::gone) | std::views::join;
-  const auto is_unplaced = [](const Gone& one) { return one.old_upload && one.was.package == 0; };
-  if (std::ranges::none_of(all, is_unplaced)) return {};
-  ASSIGN_OR_RETURN(const std::unordered_set<uint64_t> needed, find());
-  for (Gone& gone : all) {
-    if (is_unplaced(gone)) gone.old_upload = needed.contains(gone.was.name);
-  }
-  return {};
 }
 
 void LossLedger::KeepWhatLivesOn() {

@@ -13,6 +13,9 @@
 // folder; see CompareWith. That differs from an item that has moved to another name or table, which
 // is "kept", and no loss. "Much" means beyond the IncidentRules; see Tally::Much.
 //
+// A person may accept the clean-ups of a table or a folder. What it loses then does not count,
+// unless the table becomes empty, or a package needs the file.
+//
 // Pure. Thread-safety: none.
 #pragma once
 
@@ -48,15 +51,11 @@ uint64_t LossId(std::string_view item);
 struct Loss {
   LogPoint last_good = {};
   uint64_t lost = 0;                     // rows or files
-  uint64_t held = 0;                     // how many of them the log has not deleted
   std::set<std::string> packages = {};   // the packages that they were in
   std::vector<uint64_t> files = {};      // the LossId of each file
   std::vector<std::string> tables = {};  // those that have lost much
   int64_t began_us = 0;  // the time of its first step; only IncidentDetector sets it
   bool back = false;     // nothing that matters is missing any more
-  uint64_t claimed = 0;  // like `lost`, but new items do not make up for them
-  uint64_t beside = 0;   // how many of the lost rows are not in `tables`
-  bool emptied = false;  // one of `tables` has no rows now
   bool by_move = false;  // the place to which the source has moved lacks some of them
 };
 
@@ -89,6 +88,8 @@ class LossLedger {
   // `table` is a partition of `root`, or is `root` itself. A partition counts as its root until it
   // gets a row of a package.
   void SetRoot(std::string_view table, std::string_view root);
+  // Replaces the places whose clean-ups are accepted; see IncidentRegistry::routines.
+  void SetAccepted(std::set<std::string> places) { accepted_ = std::move(places); }
   // Removes a file, which is no loss.
   void Forget(std::string_view name);
   // A takeover has undone the records after `as_of`, up to `last`. Their steps count no more.
@@ -112,39 +113,26 @@ class LossLedger {
   // Whether the current step has added something.
   bool is_gaining() const { return !current_.gains.empty(); }
 
-  // Replaces the files that have vanished, and that the log keeps. They count as the newest step.
-  // `hidden`: a mount is the cause.
-  void Hold(const std::vector<std::string>& items, const LogPoint& before, int64_t time_us,
-            bool hidden);
-  // Whether no incident has claimed one of these files.
-  bool HoldsUnclaimed() const;
-
   // Says when a loss began that is much within a minute, an hour or a day, and that is not claimed.
   std::optional<Loss> Judge();
   // Deleted rows no longer count if `find` finds their values in tables that have grown by as many.
   // If such a table loses them in a later step, that is its own loss, and the move stays a move.
   Status KeepFound(const std::function<Result<RowDestinations>(const LostRows&)>& find);
 
-  // The minimum of overwritten old files is much by itself, if packages need them. Rows may lead to
-  // a file outside the packages, so it counts until this call. `find` returns the needed LossIds.
-  Status KeepToNeededFiles(const std::function<Result<std::unordered_set<uint64_t>>()>& find);
+  // Whether packages need a file decides two things: the minimum of overwritten old files is much
+  // by itself, and no accepted clean-up covers it. Rows may lead to a file outside the packages, so
+  // it counts as needed until this call. `find` returns the LossIds that are needed now, or were at
+  // that record.
+  using FindNeeded = std::function<Result<std::unordered_set<uint64_t>>(uint64_t index)>;
+  Status KeepToNeededFiles(const FindNeeded& find);
 
-  struct Opening {
-    bool logged = false;       // the log has the incident, so earlier ones give way to it
-    bool hidden = false;       // it is about all files that a mount hides
-    bool awaits_held = false;  // it is about held deletions, and Hold has not been called yet
-  };
   // Claims the losses since this point, and those that continue them. Returns the claim's number.
-  uint32_t Open(const LogPoint& last_good, const Opening& opening);
+  // `logged`: the log has the incident, so earlier ones give way to it.
+  uint32_t Open(const LogPoint& last_good, bool logged);
   // What is still missing of a claim.
   Loss Missing(uint32_t number) const;
-  // The LossId of each item that was deleted from the first to the last step of a claim.
-  std::unordered_set<uint64_t> DeletedDuring(uint32_t number) const;
   // Ends a claim. Its losses never count again, and its files may get their earlier contents back.
   void Close(uint32_t number);
-  // No earlier deletion counts any more, unless an incident without held deletions has claimed it.
-  // Overwritten files still count.
-  void ForgiveDeletions();
 
   size_t steps() const { return steps_.size(); }
 
@@ -158,6 +146,7 @@ class LossLedger {
     bool kept = false;  // it lives on in another table or under another name, or it was scratch
     bool scratch = false;
     bool by_move = false;
+    bool accepted = false;    // its table or folder may be cleaned up
     bool old_upload = false;  // an overwritten old file that a package may need
     uint32_t claim = 0;  // 0: none has ever had it
   };
@@ -180,6 +169,7 @@ class LossLedger {
     // Only a table has these.
     uint64_t own_items = 0;
     uint32_t counts_as = 0;  // 0: as itself
+    std::optional<uint32_t> root = {};
     bool had_package = false;
   };
   // Gives numbers to names, from 1 on. The name "-" has the number 0.
@@ -197,8 +187,6 @@ class LossLedger {
     // When each table that has lost much last lost a row. Files have the one key 0.
     std::map<uint32_t, int64_t> lost_us = {};
     std::unordered_map<uint64_t, LostFile> files = {};  // by name
-    std::unordered_set<uint64_t> held = {};             // the names whose deletion was held back
-    bool hidden = false, awaits_held = false;           // as in Opening
   };
   struct Block {
     size_t step = 0;  // the place in steps_ of its newest row
@@ -212,6 +200,9 @@ class LossLedger {
   void Insert(const LivingItems::Entry& entry, uint32_t table);
   void Remove(const LivingItems::Entry& entry, uint32_t table);
   bool IsCompared(uint64_t name) const { return compared_ && !renewed_.contains(name); }
+  bool IsAcceptedFile(std::string_view name, const LivingItems::Entry& was) const;
+  std::optional<uint32_t> AcceptedTableOf(uint32_t table) const;
+  void CountIfEmptied(uint32_t accepted, Step* step);
   void NoteGone(const Gone& gone, const LogPoint& before);
   void AddGain(const Gain& gain, Step* step) const;
   std::vector<const Step*> NewestFirst() const;
@@ -236,8 +227,9 @@ class LossLedger {
   Groups tables_, packages_;
   uint64_t living_packages_ = 0;
   std::deque<Step> steps_;  // the oldest first
-  // The step that is still open, and a pseudo-step with the vanished files of Hold.
-  Step current_, held_;
+  Step current_;            // it is still open
+  std::set<std::string> accepted_;
+  std::set<uint32_t> cleaned_;  // the accepted tables that have lost rows in the current step
   std::optional<LogPoint> compared_;
   std::unordered_set<uint64_t> renewed_;  // the names that the new place has written since then
   std::map<uint32_t, Claim> claims_;      // the open ones; their steps are kept beyond a day

@@ -2,6 +2,7 @@
 // losses_claims.cc — see losses.h: which losses belong to which incident, and whether they are
 // back.
 #include <algorithm>
+#include <ranges>
 
 #include "tools/common/incidents/losses.h"
 
@@ -16,31 +17,35 @@ constexpr uint64_t kFewRows = 5;
 
 }  // namespace
 
-uint32_t LossLedger::Open(const LogPoint& last_good, const Opening& opening) {
+uint32_t LossLedger::Open(const LogPoint& last_good, bool logged) {
   KeepWhatLivesOn();
   const uint32_t number = ++last_claim_;
   Claim& claim = claims_[number];
   claim.last_good = last_good;
-  claim.hidden = opening.hidden;
-  claim.awaits_held = opening.awaits_held;
   const auto is_free = [&](const Gone& gone) {
     const auto other = claims_.find(gone.claim);
-    return gone.claim == 0 || (opening.logged && other != claims_.end() &&
-                               other->second.last_good.index < last_good.index);
+    return gone.claim == 0 ||
+           (logged && other != claims_.end() && other->second.last_good.index < last_good.index);
   };
+  // An earlier release let an acceptance cover less. Its incidents stay open until a person acts.
+  auto since =
+      steps_ |
+      std::views::filter([&](auto& step) { return step.before.index >= last_good.index; }) |
+      std::views::transform(&Step::gone) | std::views::join;
+  const auto counts = [&](const Gone& gone) { return !gone.kept && is_free(gone); };
+  if (logged && std::cmp_less(std::ranges::count_if(since, counts), rules_.min)) {
+    for (Gone& gone : since) {
+      if (gone.accepted) gone.accepted = gone.kept = gone.scratch = false;
+    }
+  }
   std::map<uint32_t, uint64_t> by_table;
   for (Step& step : steps_) {
     if (step.before.index < last_good.index) continue;
     for (Gone& gone : step.gone) {
-      if (gone.kept || !is_free(gone)) continue;
+      if (!counts(gone)) continue;
       Add(number, step.time_us, &gone);
       if (of_ == Of::kRows) ++by_table[gone.group];
     }
-  }
-  for (Gone& gone : held_.gone) {
-    if (gone.claim != 0) continue;
-    Add(number, held_.time_us, &gone);
-    claim.held.insert(gone.was.name);
   }
   // Ordinary deletions of the same seconds must not keep the incident open.
   const auto lost_by_table = std::exchange(claim.lost_us, {});
@@ -70,7 +75,6 @@ void LossLedger::Add(uint32_t number, int64_t time_us, Gone* gone) {
 }
 
 bool LossLedger::GoesOn(const Claim& claim, const Gone& gone, int64_t time_us) const {
-  if (claim.awaits_held) return true;
   if (gone.by_move && compared_ && claim.last_good.index == compared_->index) return true;
   const auto last = claim.lost_us.find(of_ == Of::kRows ? gone.group : 0);
   if (last == claim.lost_us.end()) return false;
@@ -92,50 +96,18 @@ void LossLedger::ClaimSequels(Step* step) {
       gone.kept = file.good != gone.was.content;
       if (!gone.kept || GoesOn(claim, gone, step->time_us)) file.left = now;
     }
+    if (gone.accepted) continue;
     for (auto claim = claims_.rbegin(); gone.claim == 0 && claim != claims_.rend(); ++claim) {
-      if (!GoesOn(claim->second, gone, step->time_us)) continue;
-      Add(claim->first, step->time_us, &gone);
-      // It may have been held before the restart, so it is no ordinary change.
-      if (claim->second.awaits_held) claim->second.held.insert(gone.was.name);
+      if (GoesOn(claim->second, gone, step->time_us)) Add(claim->first, step->time_us, &gone);
     }
   }
-}
-
-void LossLedger::Hold(const std::vector<std::string>& items, const LogPoint& before,
-                      int64_t time_us, bool hidden) {
-  // The deletions of a closed incident stay held while another one is open.
-  std::unordered_map<uint64_t, uint32_t> claimed;
-  for (const Gone& gone : held_.gone) {
-    if (gone.claim != 0 && !claims_.empty()) claimed[gone.was.name] = gone.claim;
-  }
-  held_ = {.before = before, .time_us = time_us};
-  for (const std::string& item : items) {
-    const LivingItems::Entry* const found = living_.Find(LossId(item));
-    if (found == nullptr) continue;
-    Gone& gone = held_.gone.emplace_back(Gone{.was = *found, .group = found->content});
-    if (const auto known = claimed.find(found->name); known != claimed.end()) {
-      gone.claim = known->second;
-      continue;
-    }
-    for (auto& [number, claim] : claims_) {
-      if (!(hidden && claim.hidden) && !GoesOn(claim, gone, time_us)) continue;
-      Add(number, time_us, &gone);
-      claim.held.insert(found->name);
-    }
-  }
-  for (auto& [number, claim] : claims_) claim.awaits_held = false;
-}
-
-bool LossLedger::HoldsUnclaimed() const {
-  return std::ranges::count(held_.gone, 0U, &Gone::claim) > 0;
 }
 
 Loss LossLedger::Missing(uint32_t number) const {
   const Claim& claim = claims_.at(number);
   std::vector<const Step*> steps = NewestFirst();
-  std::erase_if(steps, [&](const Step* step) {
-    return step != &held_ && step->before.index < claim.last_good.index;
-  });
+  std::erase_if(steps,
+                [&](const Step* step) { return step->before.index < claim.last_good.index; });
   std::unordered_map<uint32_t, int64_t> fewer;  // by group, than at the last good recovery point
   // The last good recovery point may be long before a table's loss. Rows that came before the loss
   // do not make up for it.
@@ -150,50 +122,32 @@ Loss LossLedger::Missing(uint32_t number) const {
   }
   for (const auto& [table, rows] : since_loss) fewer[table] = std::max(fewer[table], rows);
   Loss loss{.last_good = claim.last_good};
-  bool was_held = false;  // a missing file
+  uint64_t beside = 0;  // the lost rows of tables that have not lost much
   for (const Step* step : steps) {
-    const bool held = step == &held_;
     for (const Gone& gone : step->gone) {
-      const bool own = held ? claim.held.contains(gone.was.name) : gone.claim == number;
-      if (own && !gone.kept) ++loss.claimed;
-      if (!own || gone.kept) continue;
+      if (gone.claim != number || gone.kept) continue;
       const bool made_up = fewer[gone.group]-- <= 0;
       // The new place's own rows make up for nothing, even if they have the same keys.
       const bool exact = gone.by_move && of_ == Of::kRows;
       if (exact ? ContentOf(gone.was.name) == gone.was.content : made_up) continue;
       loss.by_move = loss.by_move || gone.by_move;
       ++loss.lost;
-      if (held) ++loss.held;
-      if (!claim.lost_us.contains(gone.group)) ++loss.beside;
-      was_held = was_held || claim.held.contains(gone.was.name);
+      if (!claim.lost_us.contains(gone.group)) ++beside;
       if (gone.was.package != 0) loss.packages.insert(packages_.all[gone.was.package].name);
       if (of_ == Of::kFiles) loss.files.push_back(gone.was.name);
     }
   }
   if (of_ == Of::kFiles) {
-    // Beside a loss that was only held back, a few ordinary changes do not count.
-    loss.back = loss.lost == 0 ||
-                (!claim.held.empty() && !was_held && !loss.by_move && loss.lost < rules_.min);
+    loss.back = loss.lost == 0;
     return loss;
   }
-  loss.back = !loss.by_move && loss.beside < rules_.min;
+  loss.back = !loss.by_move && beside < rules_.min;
   for (const auto& [table, lost_us] : claim.lost_us) {
     loss.tables.push_back(tables_.all[table].name);
-    loss.emptied = loss.emptied || tables_.all[table].items == 0;
     loss.back = loss.back && IsTableBack(number, table, steps);
   }
   std::ranges::sort(loss.tables);
   return loss;
-}
-
-std::unordered_set<uint64_t> LossLedger::DeletedDuring(uint32_t number) const {
-  std::unordered_set<uint64_t> names;
-  for (const Step* step : NewestFirst()) {
-    if (step->before.index < claims_.at(number).last_good.index) continue;
-    if (names.empty() && std::ranges::count(step->gone, number, &Gone::claim) == 0) continue;
-    for (const Gone& gone : step->gone) names.insert(gone.was.name);
-  }
-  return names;
 }
 
 // New bids may fill a table again, so most of the lost keys themselves must be back, each in its
@@ -234,17 +188,6 @@ void LossLedger::Close(uint32_t number) {
     if (ContentOf(name).value_or(file.good) != file.good) former_.insert(name ^ file.good);
   }
   claims_.erase(number);
-}
-
-void LossLedger::ForgiveDeletions() {
-  const auto is_forgiven = [this](const Gone& gone) {
-    const auto claim = claims_.find(gone.claim);
-    const bool other_incident =
-        claim != claims_.end() && claim->second.held.empty() && !claim->second.awaits_held;
-    return !gone.overwritten && !other_incident;
-  };
-  for (Step& step : steps_) std::erase_if(step.gone, is_forgiven);
-  held_ = {};
 }
 
 }  // namespace kembar::incidents

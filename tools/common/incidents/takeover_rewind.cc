@@ -171,6 +171,16 @@ Result<TakeoverRewind> ReadGoingBack(const TakeoverRewindReader& reader,
   return back;
 }
 
+// The newest order, if it is that of a takeover, and the first comparison has not ended at `at`.
+Result<std::optional<history::Version>> AwaitedOrder(history::LogReader* log,
+                                                     const std::string& source, uint64_t at) {
+  ASSIGN_OR_RETURN(auto order, FactAt(log, WriterItemName(source, WriterItem::kMove), at));
+  if (!order || !IsOrderOfTakeover(*order)) return std::optional<history::Version>();
+  ASSIGN_OR_RETURN(const auto report, FactAt(log, kProgressPrefix + source, at));
+  if (report && EndsRewind(report->payload, report->time_us, order->time_us)) order.reset();
+  return order;
+}
+
 }  // namespace
 
 bool IsOfficeFile(std::string_view item) {
@@ -190,14 +200,6 @@ bool EndsRewind(std::string_view report, int64_t time_us, int64_t moved_us) {
   return HasCompared(report, time_us, moved_us) || time_us - moved_us > 8 * kDayUs;
 }
 
-Result<std::optional<history::Version>> TakeoverRewindReader::AwaitedOrder(uint64_t at) const {
-  ASSIGN_OR_RETURN(auto order, FactAt(log, WriterItemName(source, WriterItem::kMove), at));
-  if (!order || !IsOrderOfTakeover(*order)) return std::optional<history::Version>();
-  ASSIGN_OR_RETURN(const auto report, FactAt(log, kProgressPrefix + source, at));
-  if (report && EndsRewind(report->payload, report->time_us, order->time_us)) order.reset();
-  return order;
-}
-
 Result<std::vector<TakeoverRewind>> TakeoverRewindReader::Read(uint64_t from, uint64_t to) const {
   std::vector<history::Version> orders;
   const history::ListQuery query{.package = kNoPackage,
@@ -210,7 +212,7 @@ Result<std::vector<TakeoverRewind>> TakeoverRewindReader::Read(uint64_t from, ui
     if (one.item == query.item_prefix && one.index > from) orders.push_back(std::move(one));
     return Status::Ok();
   }));
-  ASSIGN_OR_RETURN(const auto awaited, AwaitedOrder(from));
+  ASSIGN_OR_RETURN(const auto awaited, AwaitedOrder(log, source, from));
   if (awaited) orders.push_back(*awaited);
   std::ranges::sort(orders, {}, &history::Version::index);
   std::vector<TakeoverRewind> all;
@@ -218,6 +220,21 @@ Result<std::vector<TakeoverRewind>> TakeoverRewindReader::Read(uint64_t from, ui
     ASSIGN_OR_RETURN(all.emplace_back(), ReadGoingBack(*this, order, std::max(order.index, from)));
   }
   return all;
+}
+
+Result<std::set<std::string>> ReadLeftOut(history::LogReader* log, const std::string& source,
+                                          uint64_t at) {
+  // No time is needed here. A file whose content was erased counts as restored, which is cautious.
+  const TakeoverRewindReader reader{log, source, [](uint64_t index) { return LogPoint{index}; },
+                                    [] { return ErasedPuts(); }};
+  ASSIGN_OR_RETURN(const std::vector<TakeoverRewind> orders, reader.Read(at, at));
+  std::set<std::string> items;
+  for (const TakeoverRewind& order : orders) {
+    for (const auto& [item, difference] : order.files) {
+      if (!difference.restored) items.insert(item);
+    }
+  }
+  return items;
 }
 
 }  // namespace kembar::incidents

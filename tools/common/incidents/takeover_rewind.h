@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,11 +53,13 @@ struct TakeoverRewindReader {
   std::function<Result<LogPoint>(uint64_t index)> point_of = {};
   std::function<Result<ErasedPuts>()> erased = {};
 
-  // The newest order, if it is that of a takeover, and the first comparison has not ended at `at`.
-  Result<std::optional<history::Version>> AwaitedOrder(uint64_t at) const;
-  // One entry for that order at `from`, and for each later one up to `to`, the oldest first. An
-  // order that has not gone back has no files.
+  // One entry for the takeover whose first comparison has not ended at `from`, and for each later
+  // order up to `to`, the oldest first. An order that has not gone back has no files.
   Result<std::vector<TakeoverRewind>> Read(uint64_t from, uint64_t to) const;
 };
+
+// The items of the files that such a takeover has left out, and that the log still has at `at`.
+Result<std::set<std::string>> ReadLeftOut(history::LogReader* log, const std::string& source,
+                                          uint64_t at);
 
 }  // namespace kembar::incidents

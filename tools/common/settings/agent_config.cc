@@ -84,8 +84,7 @@ constexpr ConfigRange kBytesPerSecond = BytesBetween(0, kTiB);
 constexpr char kAtMeaning[] =
     "node to read from while it is reachable, preferably at the same site; empty: the primary";
 constexpr char kStandbyWarnMeaning[] = "a warning when the warm standby is this far behind the log";
-constexpr char kMassDeletePercentMeaning[] =
-    "deletions wait for an operator when more than this percentage of all files vanishes at once";
+constexpr char kUnusedMeaning[] = "no effect: the key of `[documents]` decides";
 
 std::vector<ConfigKey> AgentKeys(AgentConfig* c) {
   return {
@@ -167,13 +166,14 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
       {"exclude", &o->exclude, kPaths, "files not to capture; patterns as in a mapping"},
       {"upload_limit", &o->upload_limit, kBytesPerSecond,
        "most bytes to send in a second; 0: no limit"},
-      {"mass_delete_percent", &o->mass_delete.percent, Between(0, 100), kMassDeletePercentMeaning},
-      {"mass_delete_min", &o->mass_delete.min, Between(1, 1'000'000'000),
-       "deletions wait only if at least this many files vanish"},
       {"incident_percent", &o->incidents.percent, Between(1, 100),
        "an incident when this share of the files or of the packages is lost"},
       {"incident_min", &o->incidents.min, Between(1, 1'000'000'000),
        "an incident only if at least this many files are lost"},
+      {"mass_delete_percent", &o->incidents.percent, Between(0, 100),
+       "sets `incident_percent`, even if that is given too; 0 counts as 1"},
+      {"mass_delete_min", &o->incidents.min, Between(1, 1'000'000'000),
+       "sets `incident_min`, even if that is given too"},
       {"audit_every_s", &o->audit_every_s, kPeriod,
        "how often every byte is compared with the log; 0: only when asked for"},
       {"audit_limit", &o->audit_limit, kBytesPerSecond,
@@ -205,10 +205,8 @@ std::vector<ConfigKey> DirectoryStandbyKeys(DirectoryStandbyConfig* c) {
       {"at", &c->at, kAnyText, kAtMeaning},
       {"lag_warn_s", &c->lag_warn_s, kLag, kStandbyWarnMeaning},
       {"lag_critical_s", &c->lag_critical_s, kLag, "a critical alarm when it is this far behind"},
-      {"mass_delete_percent", &c->options.mass_delete.percent, Between(0, 100),
-       kMassDeletePercentMeaning},
-      {"mass_delete_min", &c->options.mass_delete.min, Between(1, 1'000'000'000),
-       "deletions wait only if at least this many files vanish"},
+      {"mass_delete_percent", &c->unused.percent, Between(0, 100), kUnusedMeaning},
+      {"mass_delete_min", &c->unused.min, Between(1, 1'000'000'000), kUnusedMeaning},
   };
 }
 
@@ -272,7 +270,10 @@ Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file, 
     const Status complete = CompletePostgres(toml.One("postgres"), file, &*c);
     if (strict) RETURN_IF_ERROR(complete);
   }
-  if (auto& c = config.documents) c->mapping_file = BesideFile(c->mapping_file, file);
+  if (auto& c = config.documents) {
+    c->mapping_file = BesideFile(c->mapping_file, file);
+    c->options.incidents.percent = std::max<uint64_t>(c->options.incidents.percent, 1);
+  }
   if (!strict) return config;
   if (const auto& c = config.sink) RETURN_IF_ERROR(CheckLags(toml.One("sink"), *c));
   if (const auto& c = config.documents_sink) {

@@ -85,6 +85,7 @@ struct DatabaseStandbyConfig : StandbyConfig {
 
 struct DirectoryStandbyConfig : StandbyConfig {
   files::DirectoryStandbyOptions options;
+  IncidentRules unused = {};  // so that a file with the keys `mass_delete_*` stays valid
   bool operator==(const DirectoryStandbyConfig&) const = default;
 };
 

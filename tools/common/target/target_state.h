@@ -50,7 +50,7 @@ struct TargetStateEvidence {
   bool is_writer = false;  // that agent would be the writer
   MoveSign move = MoveSign::kNone;
   bool marked = false;          // it has the mark of that move
-  bool log_keeps_more = false;  // by an open incident, the source lacks what the log still has
+  bool log_keeps_more = false;  // the source lacks rows or files that the log has not deleted
   EndSign end = EndSign::kUnknown;
 };
 TargetState JudgeTargetState(const TargetStateEvidence& signs);

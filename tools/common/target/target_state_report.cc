@@ -9,6 +9,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/missing_files.h"
 #include "replicator/schema/takeover_note.h"
 #include "tools/common/files/pending_files.h"
 #include "tools/common/files/trace.h"
@@ -134,6 +135,9 @@ class SourceInspector {
       if (StopsCapture(one.kind)) stopping = one.kind;
       signs.log_keeps_more |= one.held > 0;
     }
+    ASSIGN_OR_RETURN(const auto missing,
+                     log_->Get(kNoPackage, MissingFilesItem(question_.source), {}));
+    signs.log_keeps_more |= missing && DecodeMissingState(missing->payload) == MissingState::kHeld;
     return {};
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_incident.cc — `incident list`, `close`, `accept` and `expect`.
 #include <algorithm>
+#include <map>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -11,7 +13,6 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/client/read_incidents.h"
-#include "tools/common/history/folder_cover.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/base/commands.h"
@@ -69,15 +70,33 @@ std::string TextOfIncident(const Incident& incident) {
          "\n";
 }
 
-// The commands that accept those open losses which may be clean-ups. An "expiry" is a loss that is
-// the application's own clean-up; a "routine" is a table or folder whose clean-ups are accepted.
+// The tables or the folders whose clean-ups would explain an open incident. None: it concerns
+// packages, so it needs `incident close`.
+std::vector<std::string> PlacesToAccept(const Incident& one) {
+  if (one.end || !(one.expiry || TouchesNoPackage(IncidentAlarm(one)))) return {};
+  return restore::IsOfFiles(one) ? one.folders : one.tables;
+}
+
+// A folder is accepted with all that is below it.
+bool IsExplainedBy(const Incident& incident, const std::set<std::string>& accepted) {
+  const auto is_accepted = [&accepted](const std::string& place) {
+    return std::ranges::any_of(accepted, [&place](const std::string& name) {
+      return name.ends_with('/') ? place.starts_with(name) : place == name;
+    });
+  };
+  const std::vector<std::string> places = PlacesToAccept(incident);
+  return !places.empty() && std::ranges::all_of(places, is_accepted);
+}
+
+// An incident's steps have only the command for its first table or folder. These are all.
 std::vector<std::string> AcceptCommands(const Context& context, const std::vector<Incident>& all) {
   std::set<std::string> options;
   for (const Incident& one : all) {
-    if (one.end) continue;
-    if (one.kind == IncidentKind::kFilesLost && one.packages == 0) options.insert("--folder PATH");
-    for (const std::string& table : one.tables) {
-      if (one.expiry) options.insert("--table " + ShellWord(Printable(PercentToBytes(table))));
+    const std::vector<std::string> places = PlacesToAccept(one);
+    if (!one.expiry && places.size() == 1) continue;
+    for (const std::string& place : places) {
+      options.insert((restore::IsOfFiles(one) ? "--folder " : "--table ") +
+                     ShellWord(Printable(PercentToBytes(place))));
     }
   }
   const std::string log =
@@ -194,7 +213,10 @@ Result<IncidentClosing> RunIncidentClose(Context* context, const IncidentOptions
   for (const Incident& incident : found) Note(AlarmMsg(IncidentAlarm(incident)));
   if (std::ranges::all_of(found, &Incident::expiry)) {  // its warning stands for the later ones too
     const std::set<std::string> tables(found[0].tables.begin(), found[0].tables.end());
-    RETURN_IF_ERROR(restore::EndExpiries(context->handle, all, tables, reason));
+    for (const Incident& one : all) {
+      if (one.expiry && IsExplainedBy(one, tables))
+        RETURN_IF_ERROR(restore::EndIncident(context->handle, one, reason));
+    }
     return closing;
   }
   RETURN_IF_ERROR(context->terminal.Confirm(
@@ -244,11 +266,38 @@ Result<std::string> NameOfRoutine(const client::LogHandle& handle, const Inciden
       Msg("check the name, or announce each clean-up: kembarctl incident expect --for 30m"));
 }
 
+struct FolderCount {
+  std::string name;
+  uint64_t covered = 0, needed = 0;  // the files that may be lost, and those that packages need
+};
+
+// Counts for this folder, and for each folder directly in it. The fullest ones come first.
+Result<std::vector<FolderCount>> CountFiles(const client::LogHandle& handle,
+                                            const std::string& folder) {
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf({}, {}));
+  const std::string prefix = kDocumentPrefix + folder;
+  std::map<std::string, FolderCount> by_name;
+  RETURN_IF_ERROR(log->List({.item_prefix = prefix}, [&](const history::Version& file) {
+    const std::string rest = file.item.substr(prefix.size());
+    const std::string name = folder + rest.substr(0, rest.find('/') + 1);
+    FolderCount& count = by_name.try_emplace(name, name).first->second;
+    const auto need = needs.documents.find(file.item);
+    const bool has_row = need != needs.documents.end() && need->second.package != kNoPackage;
+    ++(has_row || file.package != kNoPackage ? count.needed : count.covered);
+    return Status();
+  }));
+  std::vector<FolderCount> folders(std::from_range, std::views::values(by_name));
+  std::ranges::stable_sort(folders, std::greater(),
+                           [](const FolderCount& one) { return one.covered + one.needed; });
+  return folders;
+}
+
 struct RoutineAcceptance {
   std::string name;
   bool accepted = false, is_folder = false;
-  std::optional<std::vector<history::FolderCover>> folders = {};  // nothing: they were not counted
-  std::vector<Incident> open = {};
+  std::optional<std::vector<FolderCount>> folders = {};  // nothing: they were not counted
+  std::vector<Incident> closed = {}, open = {};
 
   common::Json Json() const {
     common::Json json = {{"name", name}, {"accepted", accepted}};
@@ -271,13 +320,15 @@ struct RoutineAcceptance {
     }
     text += is_folder
                 ? SayLine(
-                      "From now on, nobody is told when {name} loses files that no package needs "
-                      "and no row names. That includes new subfolders. --undo takes it back.",
+                      "From now on, nobody is told when {name} loses files that no package needs. "
+                      "That includes new subfolders. --undo takes it back.",
                       name)
                 : SayLine(
-                      "From now on, nobody is told when {name} loses only its oldest rows, as long "
-                      "as nothing refers to it.",
+                      "From now on, nobody is told when {name} loses rows, unless it becomes "
+                      "empty. --undo takes it back.",
                       name);
+    for (const Incident& one : closed)
+      text += SayLine("Incident {id} is closed. The log keeps its history.", one.id);
     for (const Incident& one : open)
       text += Say("Incident {} stays open. See: kembarctl incident list", {one.id}) + "\n";
     return text;
@@ -300,14 +351,18 @@ Result<RoutineAcceptance> RunIncidentAccept(Context* context, const IncidentOpti
   if (options.undo) return done;
   std::set<std::string> accepted = registry.routines();
   accepted.insert(name);
-  std::vector<Incident> reported = registry.Expiries();
-  std::erase_if(reported, [](const Incident& one) { return one.routine; });
-  RETURN_IF_ERROR(restore::EndExpiries(handle, reported, accepted, reason));
-  done.open = registry.Open();
+  ASSIGN_OR_RETURN(const std::vector<Incident> all, restore::AllIncidents(handle));
+  for (const Incident& one : all) {
+    if (IsExplainedBy(one, accepted)) {
+      RETURN_IF_ERROR(restore::EndIncident(handle, one, reason));
+      done.closed.push_back(one);
+    } else if (!one.end && !one.expiry) {
+      done.open.push_back(one);
+    }
+  }
   if (!done.is_folder) return done;
   // The acceptance holds without the counts, because each loss is judged again.
-  const auto log = history::OpenLog(handle);
-  const auto folders = log.ok() ? history::CountCover(log->get(), name) : log.status();
+  const Result<std::vector<FolderCount>> folders = CountFiles(handle, name);
   if (folders.ok()) done.folders = *folders;
   if (!folders.ok()) Note(Msg("Its files could not be counted: {}", {folders.status().what()}));
   return done;
@@ -367,7 +422,8 @@ void AddIncidentCommands(CommandLine* line) {
       .Shared({"--reason"});
   line->Add("incident accept", Msg("Accept for good that SPSE cleans up a table or a folder"),
             RunIncidentAccept, o)
-      .Option("--table", &o->table, Msg("This SCHEMA.TABLE may lose its oldest rows"))
+      .Option("--table", &o->table,
+              Msg("This SCHEMA.TABLE may lose rows, as long as it does not become empty"))
       .Option("--folder", &o->folder,
               Msg("This folder of the uploads may lose files that no package needs"),
               {.excludes = "--table"})

@@ -12,8 +12,8 @@
 #include "tools/common/client/read_incidents.h"
 #include "tools/common/history/captured.h"
 #include "tools/common/history/log_reader.h"
-#include "tools/common/incidents/expiry.h"
 #include "tools/common/incidents/incident_reader.h"
+#include "tools/common/mapping/mapping.h"
 #include "tools/restore/plan/log_losses.h"
 
 namespace kembar::restore {
@@ -92,6 +92,17 @@ Incident FirstOfLastAccident(std::vector<Incident> all) {
   return *EarliestIncident(all);
 }
 
+// Whether the mapping finds packages, work units, files or other rows through this table.
+bool IsNeededByPackages(const mapping::Mapping& mapping, const capture::TableShape& shape) {
+  const TableName& table = mapping.RuleTable(shape);
+  const auto is_about_it = [&table](const auto& rule) { return rule.table == table; };
+  return mapping.States(table) || mapping.FindPackage(table) != nullptr ||
+         mapping.IsUnitTable(table) || mapping.IsParent(shape) ||
+         std::ranges::any_of(mapping.document_columns(), is_about_it) ||
+         std::ranges::any_of(mapping.attachments().columns(), is_about_it) ||
+         std::ranges::any_of(mapping.attachments().tables(), is_about_it);
+}
+
 }  // namespace
 
 Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
@@ -103,12 +114,7 @@ Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
   std::vector<Incident> all = registry.AllAndExpiries();
   const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(registry, at.newest);
   if (unwritten.ok()) {
-    for (const Incident& one : *unwritten) {  // it may have grown out of an expiry
-      std::erase_if(all, [&one](const Incident& old) {
-        return old.expiry && old.id == one.id && old.source == one.source;
-      });
-      all.push_back(one);
-    }
+    all.append_range(*unwritten);
   } else {  // one damaged record must not prevent every restore
     handle.audience()->Note(Msg("warning: the newest records cannot be checked for an incident: {}",
                                 {unwritten.status().what()}));
@@ -196,8 +202,12 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
   text += "\n  " + LeftOutMsg(left_out);
   text += "\n" + Msg("--as-of newest gives everything that was recorded.");
   text += "\n  " + Msg("It leaves out what was deleted or overwritten.");
-  if (left_out.rows && left_out.files) return text;
-  return text + "\n  " + Msg("It also leaves out the work that the agent could not record.");
+  if (!left_out.rows || !left_out.files)
+    text += "\n  " + Msg("It also leaves out the work that the agent could not record.");
+  const auto is_outside = [](const Incident& one) { return TouchesNoPackage(IncidentAlarm(one)); };
+  if (!std::ranges::all_of(open, is_outside)) return text;
+  return text + "\n" +
+         Msg("No package has lost anything, so a takeover should keep the later work.");
 }
 
 Status RequireChoice(const client::LogHandle& handle, const RestoreTarget& target,
@@ -254,24 +264,40 @@ Status EndIncident(const client::LogHandle& handle, const Incident& incident,
   return handle.Put(kNoPackage, IncidentEndItem(incident), end).status();
 }
 
+Result<std::set<std::string>> FindCleanedUpRows(history::LogReader* log,
+                                                const std::vector<history::Version>& deletions,
+                                                int64_t together_us) {
+  ASSIGN_OR_RETURN(const IncidentRegistry registry, history::ReadIncidents(log, {}));
+  std::set<int64_t> others;  // the times of the deletions that no acceptance covers
+  for (const history::Version& one : deletions) {
+    const ItemName name = ParseItem(one.item);
+    if (name.kind != ItemKind::kRow || !registry.routines().contains(name.table.Encoded()))
+      others.insert(one.time_us);
+  }
+  std::set<std::string> cleaned;
+  for (const history::Version& one : deletions) {
+    const auto other = others.lower_bound(one.time_us - together_us);
+    if (other == others.end() || *other > one.time_us + together_us) cleaned.insert(one.item);
+  }
+  return cleaned;
+}
+
 Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table) {
-  using incidents::MemberCleanUp;
   ASSIGN_OR_RETURN(const TableName name, ParseTableName(table));
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   const Result<history::CapturedDatabase> captured = history::ReadCaptured(log.get(), {}, "");
   if (captured.status().code() == Code::kNotFound) return false;
   RETURN_IF_ERROR(captured.status());
-  ASSIGN_OR_RETURN(const MemberCleanUp clean_up, incidents::CleanUpOfMember(*captured, name));
-  if (clean_up == MemberCleanUp::kNoRule) return false;
-  if (clean_up == MemberCleanUp::kPossible) return true;
+  const auto shape = captured->tables.find(name);
+  if (shape == captured->tables.end()) return false;
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(captured->mapping, "mapping"));
+  if (!IsNeededByPackages(mapping, shape->second))
+    return mapping.FindMember(mapping.RuleTable(shape->second)) != nullptr;
   return Status(
       Code::kInvalid,
-      clean_up == MemberCleanUp::kNeeded ? Msg("the clean-ups of {} cannot be accepted, because "
-                                               "packages, files or other rows depend on its rows",
-                                               {table})
-                                         : Msg("the clean-ups of {} cannot be accepted, because no "
-                                               "column shows the age of its rows",
-                                               {table}),
+      Msg("the clean-ups of {} cannot be accepted, because packages, files or other rows depend on "
+          "its rows",
+          {table}),
       Msg("announce each clean-up before it begins: kembarctl incident expect --for 30m"));
 }
 
@@ -286,16 +312,6 @@ Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
     if (shape.root == table && name != table) prefixes.push_back(RowPrefix(name));
   }
   return prefixes;
-}
-
-Status EndExpiries(const client::LogHandle& handle, const std::vector<Incident>& all,
-                   const std::set<std::string>& tables, const std::string& reason) {
-  const auto is_meant = [&tables](const std::string& table) { return tables.contains(table); };
-  for (const Incident& one : all) {
-    if (!one.expiry || one.end || !std::ranges::all_of(one.tables, is_meant)) continue;
-    RETURN_IF_ERROR(EndIncident(handle, one, reason));
-  }
-  return {};
 }
 
 }  // namespace kembar::restore

@@ -2,10 +2,9 @@
 // incidents.h — what commands need to know of incidents: which are open,
 // what `--as-of last-good` means, and that a restore must not take a damaged state unasked.
 //
-// An *incident* is a large loss that a source has suffered. An *expiry* is such a loss that is the
-// application's own clean-up, and harms nothing. It is *routine* once a person has accepted it for
-// good. An incident that is no expiry *spoils* the newest state, unless that state still has all
-// the rows that have vanished.
+// An *incident* is a large loss that a source has suffered. It *spoils* the newest state, unless
+// that state still has all the rows that have vanished. An *expiry* is a loss that an earlier
+// release has taken for the application's own clean-up. It spoils nothing.
 //
 // Thread-safety: none.
 #pragma once
@@ -17,6 +16,7 @@
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
 #include "tools/common/client/log_handle.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/restore/plan/restore_target.h"
 
 namespace kembar::restore {
@@ -55,9 +55,13 @@ Result<std::set<TableName>> FindDamagedTables(const client::LogHandle& handle,
 // Closes an incident in the operator's name. That needs a primary.
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,
                    const std::string& reason);
-// Closes each open expiry among `all` that concerns only these tables.
-Status EndExpiries(const client::LogHandle& handle, const std::vector<Incident>& all,
-                   const std::set<std::string>& tables, const std::string& reason);
+
+// `deletions` are those of one package. Returns the rows among them whose tables may be cleaned up.
+// A row does not count if its package has lost something else within `together_us`, because the
+// rows of a deleted package must come back with it.
+Result<std::set<std::string>> FindCleanedUpRows(history::LogReader* log,
+                                                const std::vector<history::Version>& deletions,
+                                                int64_t together_us);
 
 // kInvalid: the table is in the packages, and its clean-ups cannot be accepted.
 Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table);

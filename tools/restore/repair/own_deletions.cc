@@ -10,8 +10,8 @@
 #include "replicator/schema/other_data.h"
 #include "tools/common/client/ignored.h"
 #include "tools/common/client/reader.h"
-#include "tools/common/incidents/expiry.h"
 #include "tools/common/mapping/mapping.h"
+#include "tools/restore/plan/incidents.h"
 #include "tools/restore/repair/lineage.h"
 #include "tools/restore/repair/package_history.h"
 #include "tools/restore/repair/reinserted_rows.h"
@@ -114,7 +114,7 @@ class DeletionFinder {
         deletions.push_back({package_, one.item, one.index, one.time_us, true, {}, {}});
     }
     ASSIGN_OR_RETURN(const auto expired,
-                     incidents::FindExpiredRows(log_, deletions, kDeletionGapUs));
+                     FindCleanedUpRows(log_, deletions, kDeletionGapUs));
     std::erase_if(changes,
                   [&](const auto& one) { return one.deleted && expired.contains(one.item); });
     found_->unseen.clear();

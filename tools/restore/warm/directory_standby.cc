@@ -78,17 +78,6 @@ StandbyFileAction StandbyFileActionFor(const files::PlacedDocument* wanted,
   return same && wanted->index <= checked ? StandbyFileAction::kNothing : StandbyFileAction::kWrite;
 }
 
-uint64_t CountLost(const std::map<std::string, files::FileFacts>& gone,
-                   const Documents& documents) {
-  std::set<std::pair<uint64_t, int64_t>> known;
-  for (const auto& [path, placed] : documents) {
-    known.emplace(placed.document.size, placed.document.mtime_ns);
-  }
-  return static_cast<uint64_t>(std::ranges::count_if(gone, [&known](const auto& file) {
-    return !known.contains({file.second.size, file.second.mtime_ns});
-  }));
-}
-
 // A session lists the log's documents once, and then follows the log until something fails.
 class DirectoryStandby::Session {
  public:
@@ -190,12 +179,6 @@ class DirectoryStandby::Session {
       if (!incident.end && incident.index > applied) goes_back_ = true;
       if (!incident.end || incident.end->index <= applied) continue;
       trusted = std::min(trusted, incident.last_good_index);
-      if (!incident.end->by.empty()) wanted_deletions_ = UINT64_MAX;
-    }
-    const Acceptance acceptance = incidents_.AcceptanceOf(found_.source);
-    if (acceptance.everywhere && acceptance.index + acceptance.deletions > applied) {
-      wanted_deletions_ = UINT64_MAX;
-      if (acceptance.index + acceptance.deletions > seen_) coming_deletions_ = acceptance.deletions;
     }
     if (trusted == applied) return {};
     ASSIGN_OR_RETURN(files::StandbyClaim claim, LockDirectory(tree));
@@ -242,11 +225,9 @@ class DirectoryStandby::Session {
       try_again_ns_ = MonoNs() + kTryAgainNs;
     }
     std::vector<files::PlacedDocument> writes;
-    std::map<std::string, files::FileFacts> gone;
     for (const std::string& path : changed_) {
       const Result<files::FileFacts> there = tree.Stat(path);
       if (there.status().code() == Code::kIo) return there.status();
-      held_.erase(path);
       refused_.erase(path);
       const auto wanted = documents_.find(path);
       if (wanted != documents_.end()) RETURN_IF_ERROR(TakeTrusted(&wanted->second));
@@ -257,10 +238,12 @@ class DirectoryStandby::Session {
       const StandbyFileAction task =
           StandbyFileActionFor(document, there.ok() ? &*there : nullptr, checked);
       if (task == StandbyFileAction::kWrite) writes.push_back(wanted->second);
-      if (task == StandbyFileAction::kDelete) gone.emplace(path, *there);
+      if (task == StandbyFileAction::kDelete) {
+        RETURN_IF_ERROR(DeleteFile(tree, path));
+        ++facts_.deleted;
+      }
     }
     changed_.clear();
-    RETURN_IF_ERROR(Delete(tree, std::move(gone)));
     const Status written = Write(tree, std::move(writes), &claim);
     const Status noted = reader_.Save(tree);  // also the damage that could not be repaired
     RETURN_IF_ERROR(written.ok() ? noted : written);
@@ -269,63 +252,6 @@ class DirectoryStandby::Session {
     has_applied_ = true;
     ReportApplied();
     return {};
-  }
-
-  // Deletes what the log has deleted, unless so many files are gone that an operator must confirm
-  // it. Removes an unneeded confirmation, so that it does not confirm the next loss.
-  Status Delete(const files::Tree& tree, std::map<std::string, files::FileFacts> gone) {
-    const files::DeletionLimit& limit = standby_->options_.mass_delete;
-    // A few ordinary deletions may arrive together with the wanted ones.
-    const uint64_t others = gone.size() - std::min<uint64_t>(gone.size(), wanted_deletions_);
-    const bool wanted =
-        others < gone.size() && (others == 0 || lost_ + held_.size() + others < limit.min);
-    const bool confirmed = unlinkat(tree.root(), files::kConfirmFile, 0) == 0 || wanted;
-    wanted_deletions_ -= std::min<uint64_t>(wanted_deletions_, gone.size());
-    // Only the UINT64_MAX of NoteIncidents is that large. It holds for one pass.
-    if (wanted_deletions_ > UINT32_MAX) wanted_deletions_ = coming_deletions_;
-    if (gone.empty() && !confirmed) return {};
-    const bool news = held_.empty();
-    held_.merge(gone);
-    const uint64_t all = documents_.size() + held_.size() + lost_;
-    // Moved files are no loss. To find them is costly, so that is done only above the limit.
-    uint64_t lost = lost_ + held_.size();
-    if (limit.IsExceeded(lost, all)) lost = lost_ + CountLost(held_, documents_);
-    if (!confirmed && limit.IsExceeded(lost, all)) lost = lost_ + CountLostContents(tree);
-    if (!confirmed && limit.IsExceeded(lost, all)) {
-      if (news) {
-        standby_->on_note(false, std::to_string(held_.size()) +
-                                     " deletions are held back; if they are right: touch " +
-                                     standby_->options_.dir + "/" + files::kConfirmFile);
-      }
-      return {};
-    }
-    for (const auto& [path, facts] : held_) RETURN_IF_ERROR(DeleteFile(tree, path));
-    lost_ = confirmed ? 0 : lost;
-    facts_.deleted += held_.size();
-    held_.clear();
-    contents_.clear();
-    return {};
-  }
-
-  // A folder that was copied and then deleted has new times, so only the contents show the move.
-  uint64_t CountLostContents(const files::Tree& tree) {
-    std::set<uint64_t> sizes;
-    std::multiset<Digest> living;
-    for (const auto& [path, placed] : documents_) {
-      sizes.insert(placed.document.size);
-      living.insert(placed.document.sha256);
-    }
-    uint64_t lost = 0;
-    for (const auto& [path, facts] : held_) {
-      auto& [read, content] = contents_[path];
-      if (read != facts && sizes.contains(facts.size) && !stop_.stop_requested()) {
-        Document there;  // a file that cannot be read counts as lost
-        if (files::ReadContent(tree, path, nullptr, &there).ok())
-          contents_[path] = {facts, there.sha256};
-      }
-      if (read != facts || living.extract(content).empty()) ++lost;
-    }
-    return lost;
   }
 
   // Writes the oldest records first, so that the claim can record the progress.
@@ -380,14 +306,12 @@ class DirectoryStandby::Session {
 
   // Notes in the claim that the records up to `index` are applied, except for `waiting` files.
   Status Stand(uint64_t index, files::StandbyClaim* claim) const {
-    return claim->Write(
-        {.index = index, .waiting = refused_.size() + held_.size(), .owner = Owner()});
+    return claim->Write({.index = index, .waiting = refused_.size(), .owner = Owner()});
   }
 
   void ReportApplied() {
     facts_.files = documents_.size();
     facts_.pending = 0;
-    facts_.held = held_.size();
     facts_.refused = refused_.size();
     facts_.why_refused =
         refused_.empty() ? ""
@@ -434,10 +358,6 @@ class DirectoryStandby::Session {
       incidents_.Take(record.item(), record.payload(), record.index(), RecordTime(record),
                       record.source());
       if (LastGoodIndex(incidents_.Open()) != last_good_) list_again_ = true;
-      const Acceptance acceptance = incidents_.AcceptanceOf(found_.source);
-      if (acceptance.index == seen_ && acceptance.everywhere) {
-        wanted_deletions_ += acceptance.deletions;
-      }
     }
     TakeDocument(record);
   }
@@ -492,17 +412,10 @@ class DirectoryStandby::Session {
   uint64_t last_good_ = 0;         // of the open incidents; 0: none is open
   bool goes_back_ = false;         // the directory may have versions after last_good_
   std::set<std::string> damaged_;  // the files that may have such a version, or damage
-  // So many deletions need no confirmation here. UINT64_MAX: any number, because a person has
-  // closed an incident or accepted a loss since the claim's index.
-  uint64_t wanted_deletions_ = 0;
-  uint64_t coming_deletions_ = 0;  // were accepted, and not all recorded when the session began
   std::set<std::string> changed_;  // paths that Apply must check
   // Files that cannot be written or deleted, with the reasons. They are retried regularly.
   std::map<std::string, std::string> refused_;
   int64_t try_again_ns_ = 0;                      // the next retry, by the steady clock
-  std::map<std::string, files::FileFacts> held_;  // files whose deletion an operator must confirm
-  std::map<std::string, std::pair<files::FileFacts, Digest>> contents_;  // of those that were read
-  uint64_t lost_ = 0;  // files deleted in this session, without moved ones
 };
 
 Status DirectoryStandby::Run(const std::stop_token& stop) {

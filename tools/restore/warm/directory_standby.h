@@ -3,8 +3,8 @@
 // content, mode and time of each file.
 //
 // A file appears only when it is complete. If this site lacks chunks of a document, the old version
-// stays in the directory; the document is counted and tried again. If too many files were deleted
-// at once, an operator must confirm it, as at the source (source.h).
+// stays in the directory; the document is counted and tried again. While an incident is open, the
+// directory has the files of its last good recovery point, and takes only new ones.
 //
 // The *claim* is the file .kembar-sink. It locks the directory, and has the index that the standby
 // has reached. After a crash, the standby does not read files whose size, mode and time are right,
@@ -32,7 +32,6 @@ namespace kembar::restore {
 struct DirectoryStandbyStatus : client::StandbyStatus {
   uint64_t files = 0;    // how many files the source has in the log
   uint64_t pending = 0;  // how many of these files must still be written
-  uint64_t held = 0;     // deletions that wait for an operator's confirmation
   uint64_t written = 0;  // files that this process wrote
   uint64_t bytes = 0;    // the size of these files
   uint64_t deleted = 0;  // files that this process deleted
@@ -57,10 +56,6 @@ using Documents = std::map<std::string, files::PlacedDocument>;  // by path
 enum class StandbyFileAction : uint8_t { kNothing, kWrite, kDelete };
 StandbyFileAction StandbyFileActionFor(const files::PlacedDocument* wanted,
                                        const files::FileFacts* there, uint64_t checked);
-
-// Counts the files that are `gone` from the log and were not moved. A file counts as moved if a
-// document with another name has the same size and time.
-uint64_t CountLost(const std::map<std::string, files::FileFacts>& gone, const Documents& documents);
 
 class DirectoryStandby : public client::StandbyBase<DirectoryStandbyStatus> {
  public:

@@ -59,17 +59,22 @@ class ForeignFilesTest(ForeignFilesCase):
     def test_a_confirmation_that_cannot_be_removed_counts_once(self):
         for name in "abc":
             self.begin_upload(name, name.encode()).close()
-        agent = self.launch(self.make_agent("mass_delete_min = 1\n"), as_nobody(CAPABILITIES))
+        agent = self.launch(self.make_agent(), as_nobody(CAPABILITIES))
         self.identical(self.cluster)
-        os.remove(os.path.join(self.uploads, "a"))
-        wait_for("the deletion to be held", lambda: agent.documents("held_deletions") == 1)
+        for name in "abc":
+            os.remove(os.path.join(self.uploads, name))
+        wait_for("the deletions to be held", lambda: agent.documents("held_deletions") == 3)
         self.write(".kembar-confirm-deletions", b"")
         self.identical(self.cluster)
+        for name in "de":
+            self.begin_upload(name, name.encode()).close()
+        self.identical(self.cluster)
         agent.terminate()
-        os.remove(os.path.join(self.uploads, "b"))
+        for name in "de":
+            os.remove(os.path.join(self.uploads, name))
         self.launch(agent, as_nobody(CAPABILITIES))
-        wait_for("the next deletion to be held", lambda: agent.documents("held_deletions") == 1)
-        self.assertEqual(self.sizes("b"), [1])
+        wait_for("the next deletions to be held", lambda: agent.documents("held_deletions") == 2)
+        self.assertEqual(self.sizes("d"), [1])
 
     def test_a_lost_mount_is_noticed_without_statx(self):
         disk, place = self.path("disk"), os.path.join(self.uploads, "arsip lama")

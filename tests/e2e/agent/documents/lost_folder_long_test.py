@@ -34,6 +34,9 @@ class LostFolderTest(ForeignFilesCase):
     def wait_first_incident(self):
         return wait_for("an incident", lambda: self.cluster.ctl_json("incident", "list"), 40)[0]
 
+    def wait_all_held(self):
+        wait_for("the held deletions", lambda: (self.agent.documents("held_deletions") or 0) >= len(FILES), 40)
+
     def restore(self, moment):
         """Returns the words of the next step."""
         done = self.cluster.ctl("restore", "documents", "--to", self.uploads, "--overwrite", "--as-of", moment)
@@ -68,10 +71,10 @@ class LostFolderTest(ForeignFilesCase):
         self.open_office([])
         self.restart_with_settle_ms(4000, [])
         self.upload("paket/1/new.pdf")
-        for path in FILES:  # as slowly as in a large folder
+        for path in ["paket/1/new.pdf", *FILES, ".kembar-canary"]:  # as slowly as in a large folder
             os.remove(f"{self.uploads}/{path}")
             time.sleep(0.02)
-        self.wait_first_incident()
+        self.wait_all_held()
         self.assertEqual(self.sizes(FILES[0]), [len(FILES[0])])
 
     def test_the_canary_is_newer_than_the_last_good_moment(self):
@@ -94,7 +97,7 @@ class LostFolderTest(ForeignFilesCase):
         os.rename(self.uploads, self.path("disk"))
         os.mkdir(self.uploads, 0o755)
         self.launch(self.agent, as_nobody(CAPABILITIES))
-        self.wait_first_incident()
+        self.wait_all_held()
         self.upload("hidden.pdf")
         self.assertEqual(self.agent.documents("held_deletions"), len(FILES))
         if run("mount", "--bind", self.path("disk"), self.uploads).code != 0:

@@ -150,26 +150,23 @@ class Partitions(JobCase):
                          "--as-of", "last-good")
         wait_for("the end of the incident", lambda: not self.open_incidents(), 60, poll_s=1)
 
-    def wait_expiries(self, count):
-        wait_for(f"{count} clean-ups", lambda: count == sum(
-            item.startswith("incident-expiry/") for item in self.agent.tail.update().latest), 90, poll_s=1)
+    def wait_only_incident(self, table):
+        wait_for(f"an incident of {table}", lambda: self.open_incidents() == [("rows-lost", [table])], 90, poll_s=1)
 
     def test_a_rotation_is_a_clean_up_of_the_table(self):
         self.open_office(TABLES + months("akses", "lama") + months("nilai", "paket_id"), QUICK, MAPPING +
                          '[[member]]\ntable = "public.nilai"\ncolumn = "paket_id"\nparent = "public.paket"\n')
         self.pass_moment()
         self.sql("DROP TABLE akses_1, akses_2")
-        self.wait_expiries(1)
-        self.assertEqual(self.open_incidents(), [("rows-expired", ["public.akses"])])
-        [command] = [line for line in self.cluster.ctl("incident", "list").out.splitlines() if "--table" in line]
+        self.wait_only_incident("public.akses")
+        [command] = [line for line in self.cluster.ctl("incident", "list").out.splitlines() if " accept --" in line]
         self.cluster.ctl(*shlex.split(command)[1:])
         self.sql("DROP TABLE akses_3, akses_4")
-        self.wait_expiries(2)
-        self.assertEqual((self.open_incidents(), self.critical()), ([], {}))
-
+        self.pass_moment()
         self.sql("DROP TABLE nilai_1")  # it has rows of a package
-        wait_for("an incident", lambda: self.open_incidents() == [("rows-lost", ["public.nilai_1"])], 90, poll_s=1)
-        self.sql("DROP TABLE akses_8")  # it is the newest
+        self.wait_only_incident("public.nilai_1")
+        self.assertEqual([one["lost"] for one in self.cluster.ctl_json("incident", "list")], [320, 160])
+        self.sql("DROP TABLE akses_5, akses_6, akses_7, akses_8")  # nothing is left
         wait_for("another", lambda: ("rows-lost", ["public.akses"]) in self.open_incidents(), 90, poll_s=1)
 
     def test_dropped_partitions_come_back_by_the_name_of_their_table(self):
@@ -191,10 +188,10 @@ class Partitions(JobCase):
             self.cluster.ctl("incident", "accept", "--table", f"public.akses_{month}", "--reason", "old")
         clean_up = "DELETE FROM akses WHERE extract(day FROM waktu) < 19 AND extract(month FROM waktu) IN "
         self.sql(clean_up + "(4, 5)")
-        self.wait_expiries(1)
-        self.assertEqual(self.open_incidents(), [])
+        self.pass_moment()
         self.sql(clean_up + "(6, 7)")
-        wait_for("an incident", lambda: self.open_incidents() == [("rows-lost", ["public.akses"])], 90, poll_s=1)
+        self.wait_only_incident("public.akses")
+        self.assertEqual([one["lost"] for one in self.cluster.ctl_json("incident", "list")], [288])
         self.bring_back()
 
 

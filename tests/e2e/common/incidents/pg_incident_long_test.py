@@ -115,7 +115,7 @@ class MoreIncidents(IncidentCase):
             os.remove(os.path.join(self.uploads, path))
         self.cluster.start("tebo")
         self.wait_open("files-lost", len(good) - 5)
-        self.assertEqual(contents(self.warm), good)
+        self.wait_warm(good)
 
     def test_uploads_on_a_disk_that_is_mounted_while_the_agent_runs(self):
         disk = self.small_disk(4)
@@ -136,14 +136,15 @@ class MoreIncidents(IncidentCase):
         self.assertEqual(run("mount", "--bind", disk, hidden).code, 0)
         self.addCleanup(run, "umount", "-l", hidden)
         self.agent.start()
-        self.wait_open("directory-hidden", FILES // 12)
+        self.assertIn("a mount hides", self.wait_critical("jambi", "capture-blocked"))
         self.agent.kill9()
         self.agent.start()
         wait_for("the deletions to be held", lambda: self.agent.metric("kembar_agent_documents_held_deletions") == 10)
         self.assertEqual(contents(self.warm), good_files)
         self.cluster.ctl("restore", "documents", "--to", self.uploads, "--as-of", "newest")
         self.assertEqual(contents(self.uploads), good_files)
-        self.wait_none_open()
+        wait_for("the end of the hold", lambda: self.agent.metric("kembar_agent_documents_held_deletions") == 0)
+        self.assertEqual(self.incidents(), [])
 
 
 if __name__ == "__main__":

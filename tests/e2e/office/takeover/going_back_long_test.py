@@ -89,18 +89,17 @@ class GoingBackTest(GoingBackCase):
         self.assert_becomes_safe(self.tebo, good, before)
         self.assertEqual(os.stat(self.tebo.dir).st_ino, inode)
 
-    def test_a_missing_disk_is_an_incident_until_it_is_back(self):
+    def test_a_missing_disk_is_an_alarm_until_it_is_back(self):
         good, moment = self.upgrade()
         self.lose_to_jambi(moment)
         os.rename(self.jambi.dir, self.path("disk"))
         os.mkdir(self.jambi.dir)
         self.jambi.agent.start(wait=False)
-        incident, = wait_for("an incident", self.open_incidents, 60)
-        self.assertEqual((incident["kind"], incident["lost"]), ("directory-hidden", 2 * FILES + 2))
+        wait_for("the alarm", lambda: "canary file is gone" in str(self.cluster.status()["alarms"]), 60)
         self.jambi.agent.stop()
         os.replace(self.path("disk"), self.jambi.dir)
         self.jambi.agent.start(wait=False)
-        self.assert_becomes_safe(self.jambi, good, 1)
+        self.assert_becomes_safe(self.jambi, good, 0)
 
     def test_new_ransomware_is_an_incident_whose_advice_brings_the_good_files(self):
         good = self.fill()
@@ -113,12 +112,12 @@ class GoingBackTest(GoingBackCase):
         self.cluster.ctl("restore", "documents", "--to", self.jambi.dir, "--overwrite", "--as-of", "last-good")
         self.assert_becomes_safe(self.jambi, good, before + 1)
 
-    def test_the_newest_state_confirms_no_held_deletion(self):
+    def test_a_loss_after_a_takeover_of_the_newest_state_is_an_incident(self):
         self.fill()
         self.encrypt()
         self.lose_to_jambi("newest")
         restored, before = self.jambi.sums(), len(self.incidents())
-        self.remove(self.jambi, ".pdf")
+        self.remove(self.jambi, ".doc")
         self.jambi.agent.start(wait=False)
         incident, = wait_for("an incident", self.open_incidents, 60)
         self.assertEqual(incident["lost"], FILES)

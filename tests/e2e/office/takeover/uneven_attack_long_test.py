@@ -28,8 +28,6 @@ class UnevenAttackTest(GoodFilesCase):
         self.upload_recorded(FIRST)
         time.sleep(PAUSE_S)  # so the incident does not count that file
         self.encrypt()
-        wait_for("the held deletions", lambda: b"deletions-held" in (
-            self.tebo.agent.tail.update().latest.get("trouble/documents/file_prod") or b""))
         return files
 
     def take_over_and_repair(self, as_of):

@@ -32,10 +32,10 @@ class DocumentsSinkTest(DocumentsCase):
 
     def test_equals_the_source_after_many_kills(self):
         cluster = self.start_cluster("tebo", "jambi")
-        self.start_agent(cluster, "canary_every_s = 0\nmass_delete_min = 100000\nincident_min = 100000")
+        self.start_agent(cluster, "canary_every_s = 0\nincident_min = 100000")
         for number in range(FILES):
             self.write(f"paket/{number % 20}/{number}.pdf", self.content(self.random.randrange(20_000)))
-        self.make_sink(cluster, "mass_delete_min = 100000").start()
+        self.make_sink(cluster).start()
         for _ in range(KILLS):
             for _ in range(self.random.randrange(1, 8)):
                 self.change_something()
@@ -127,12 +127,12 @@ class DocumentsSinkTest(DocumentsCase):
         self.assert_one_line_error(self.sink.start_refused(), self.warm, "is not empty", code=1)
         self.assert_one_line_error(cluster.try_ctl("sink", "promote", "--dir", self.warm), "not a warm standby")
 
-    def test_holds_back_what_is_wrong(self):
+    def test_goes_back_for_an_incident(self):
         cluster = self.start_cluster("tebo", "jambi")
-        self.start_agent(cluster, "canary_every_s = 0\nmass_delete_min = 100000")
+        self.start_agent(cluster, "canary_every_s = 0\nmass_delete_min = 10")
         for number in range(40):
             self.write(f"a/{number}", self.content(1_000))
-        self.make_sink(cluster, "mass_delete_min = 10").start()
+        self.make_sink(cluster).start()
         self.wait_equal()
         cluster["jambi"].kill9()
         cluster["jambi"].wipe()
@@ -144,17 +144,17 @@ class DocumentsSinkTest(DocumentsCase):
         os.rename(os.path.join(self.uploads, "a"), os.path.join(self.uploads, "b"))
         self.wait_equal()  # nothing is lost
         kept = snapshot(self.warm)
-        shutil.rmtree(os.path.join(self.uploads, "b"))
         self.write("baru", b"1")
-        wait_for("deletions to be held", lambda: self.metric("held_deletions") == 41)
-        self.assertIn("deletions are held back", self.sink.get("/healthz")[1])
-        self.assertLessEqual(kept.keys(), snapshot(self.warm).keys())
-        wait_for("the new file", lambda: os.path.exists(os.path.join(self.warm, "baru")))
+        self.wait_equal()  # otherwise the folder would be empty, and its deletions would be held
+        shutil.rmtree(os.path.join(self.uploads, "b"))
+        self.write("lebih baru", b"1")
+        [incident] = wait_for("an incident", lambda: cluster.ctl_json("incident", "list"))
+        wait_for("the alarm", lambda: "last good recovery point" in self.sink.get("/healthz")[1])
+        wait_for("the old files and the new one", lambda: snapshot(self.warm).keys() >= {*kept, b"lebih baru"})
         self.assertEqual(read(os.path.join(self.warm, "baru")), b"1")
-        with open(os.path.join(self.warm, ".kembar-confirm-deletions"), "w", encoding="ascii"):
-            pass
+        cluster.ctl("--yes", "incident", "close", incident["id"], "--reason", "disengaja")
         self.wait_equal()
-        say("41 deletions waited for a confirmation, a renamed directory did not")
+        say("41 deletions waited for the end of their incident, a renamed directory did not")
 
 
 if __name__ == "__main__":

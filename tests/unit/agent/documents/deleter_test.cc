@@ -38,13 +38,12 @@ TEST_F(DeleterTest, AnExcludedFileIsDeletedOnlyWhenItsOwnPathIsGone) {
   EXPECT_EQ(source_->status().unreadable, 0U) << "an excluded link is no alarm";
 }
 
-TEST_F(DeleterTest, TooManyExcludedFilesAreHeld) {
+TEST_F(DeleterTest, ExcludedFilesOfAnEmptyFolderAreHeld) {
   Stop();
-  options_.mass_delete.min = 2;
   options_.exclude = {"a", "b"};
-  for (const char* folder : {"a", "b"}) std::filesystem::remove_all(root_ / folder);
+  for (const char* folder : {"a", "b", "c", "d"}) std::filesystem::remove_all(root_ / folder);
   Start();
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().held_deletions == 2; }));
+  ASSERT_TRUE(WaitUntil([&] { return source_->status().held_deletions == 4; }));
   EXPECT_EQ(LivingDocuments(), 4U);
 }
 

@@ -137,50 +137,6 @@ TEST_F(SourceTest, APositionThatIsTakenMakesItLookAgain) {
   EXPECT_EQ(node_.records(), 2U);
 }
 
-TEST_F(SourceTest, ManyDeletionsAreHeldUntilConfirmed) {
-  options_.mass_delete.min = 10;
-  for (int i = 0; i < 40; ++i) Write("d/" + std::to_string(i), std::to_string(i));
-  Start();
-  ASSERT_TRUE(CaughtUp(40));
-  for (int i = 0; i < 20; ++i) fs::remove(root_ / "d" / std::to_string(i));
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().held_deletions == 20; }));
-  EXPECT_THAT(source_->status().held, HasSubstr(files::kConfirmFile));
-  for (int i = 0; i < 30; ++i) Write("new/" + std::to_string(i), "1");
-  ASSERT_TRUE(WaitUntil([&] { return node_.Living().size() == 70; })) << "recorded meanwhile";
-  // However much is new: it does not make up for what is held.
-  Write("later", "1");
-  ASSERT_TRUE(WaitUntil([&] { return node_.Living().contains("- document/later"); }));
-  EXPECT_THAT(node_.Living(), SizeIs(71));
-  EXPECT_EQ(source_->status().held_deletions, 20U);
-  Write(files::kConfirmFile, "");
-  ASSERT_TRUE(CaughtUp(51));
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().held.empty(); }));
-  EXPECT_FALSE(fs::exists(root_ / files::kConfirmFile));
-}
-
-TEST_F(SourceTest, HeldDeletionsStayHeldAfterAReconciliation) {
-  options_.mass_delete.min = 10;
-  for (int i = 0; i < 34; ++i) Write("d/" + std::to_string(i), std::to_string(i));
-  for (int i = 0; i < 6; ++i) Write("e/" + std::to_string(i), "e");
-  Start();
-  ASSERT_TRUE(CaughtUp(40));
-  for (int i = 0; i < 6; ++i) fs::remove(root_ / "d" / std::to_string(i));
-  ASSERT_TRUE(CaughtUp(34));
-  fs::rename(root_ / "e", base_ / "e");  // all six at once
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().held_deletions == 6; }));
-  const uint64_t before = source_->status().reconciliations;
-  fs::rename(root_, base_ / "away");
-  fs::rename(base_ / "away", root_);
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().reconciliations > before; }));
-  Write("new", "1");
-  ASSERT_TRUE(WaitUntil([&] { return node_.Living().contains("- document/new"); }));
-  EXPECT_EQ(source_->status().held_deletions, 6U);
-  EXPECT_THAT(node_.Living(), SizeIs(35));
-  fs::rename(base_ / "e", root_ / "e");
-  ASSERT_TRUE(CaughtUp(35));
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().held.empty(); })) << "they are back";
-}
-
 TEST_F(SourceTest, AConfirmationCountsOnce) {
   Write("a", "1");
   Write("b", "1");
@@ -213,7 +169,7 @@ TEST_F(SourceTest, AnotherDirectoryInItsPlaceIsNotBelieved) {
   EXPECT_THAT(source_->status().held, HasSubstr("is not the directory"));
   Write("new", "1");
   ASSERT_TRUE(WaitUntil([&] { return node_.Living().contains("- document/new"); }));
-  EXPECT_THAT(node_.Living(), SizeIs(3)) << "what is new is recorded, and nothing deleted";
+  EXPECT_EQ(LivingDocuments(), 3U) << "what is new is recorded, and nothing deleted";
   fs::remove_all(root_);
   fs::rename(base_ / "away", root_);
   Write("c", "1");

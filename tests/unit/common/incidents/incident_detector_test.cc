@@ -5,9 +5,12 @@
 #include <gtest/gtest.h>
 
 #include "replicator/health/alarms/incident_alarms.h"
+#include "replicator/health/diagnosis/steps.h"
 #include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/missing_files.h"
 #include "replicator/schema/writer.h"
+#include "tools/common/incidents/incident_reader.h"
 
 namespace kembar::incidents {
 namespace {
@@ -80,7 +83,7 @@ class JudgeTest : public testing::Test {
   DetectedIncident Newest() const {
     return detector_.findings().empty() ? DetectedIncident() : detector_.findings().back();
   }
-  bool Restored() const { return Newest().restored; }
+  bool Restored() const { return Newest().loss.back; }
 
   uint64_t index_ = 1;
   int64_t log_us_ = 0;  // the time_us of the last record
@@ -274,6 +277,167 @@ TEST_F(JudgeTest, AClosedIncidentStaysClosedAfterALateUpdate) {
   Pass(100);
   EXPECT_TRUE(detector_.findings().empty());
   EXPECT_TRUE(detector_.registry().Open().empty());
+}
+
+TEST_F(JudgeTest, AnAcceptedTableMayLoseAnyRowsUntilItIsEmpty) {
+  Append(RoutineItem("public.bids"), EncodeRoutine(true, ""));
+  const uint64_t good = index_;
+  for (int from = 0; from < 600; from += 50) {
+    ASSERT_TRUE(detector_.findings().empty()) << from;
+    Rows(from, 50, "");
+    Commit();
+    Pass(12);
+  }
+  EXPECT_EQ(Newest().loss.lost, 600U);
+  EXPECT_EQ(Newest().incident.last_good_index, good);
+}
+
+TEST_F(JudgeTest, ANewRowDoesNotHideThatAnAcceptedTableWasEmptied) {
+  Append(RoutineItem("public.bids"), EncodeRoutine(true, ""));
+  Rows(0, 600, "");
+  Commit();
+  Rows(600, 1, "new");
+  Commit();
+  Pass(12);
+  EXPECT_EQ(detector_.findings().size(), 1U);
+}
+
+TEST_F(JudgeTest, AnAcceptanceCanBeTakenBack) {
+  for (const bool accepted : {true, false}) {
+    Append(RoutineItem("public.bids"), EncodeRoutine(accepted, ""));
+    Rows(accepted ? 0 : 300, 200, "");
+    Commit();
+    Pass(12);
+    EXPECT_EQ(Newest().loss.lost, accepted ? 0U : 200U);
+  }
+}
+
+TEST_F(JudgeTest, AStoredIncidentInAnAcceptedTableStaysOpen) {
+  Append(RoutineItem("public.bids"), EncodeRoutine(true, ""));
+  const Incident stored{.id = "7", .source = kJudgedSource, .last_good_index = index_};
+  Rows(0, 300, "");
+  Commit();
+  Append(IncidentItem(stored), EncodeIncident(stored));
+  Pass(12);
+  EXPECT_EQ(Newest().loss.lost, 300U);
+  EXPECT_FALSE(Restored());
+}
+
+TEST_F(JudgeTest, AStoredExpiryIsOneWarningAndNoIncident) {
+  const Incident stored{.id = "7",
+                        .source = kJudgedSource,
+                        .time_us = time_us_,
+                        .last_good_index = index_,
+                        .tables = {"public.bids"},
+                        .expiry = true};
+  Rows(0, 300, "");
+  Commit();
+  Append(IncidentItem(stored), EncodeIncident(stored));
+  Pass(4'000);
+  Rows(300, 1, "");
+  Commit();
+  Pass(12);
+  EXPECT_TRUE(detector_.findings().empty());
+  EXPECT_EQ(LastGoodIndex(detector_.registry().Open()), 0U);
+  const std::vector<Alarm> alarms = IncidentAlarms(detector_.registry());
+  ASSERT_EQ(alarms.size(), 1U);
+  EXPECT_EQ(alarms[0].condition, Condition::kRowsExpired);
+}
+
+// The folders "mini", "minimal" and "surat" have 200 files each. Rows need those of "surat".
+class FilesJudgeTest : public testing::Test {
+ protected:
+  FilesJudgeTest() {
+    for (const char* folder : {"mini", "minimal", "surat"}) Files(folder, /*put=*/true);
+  }
+  static std::string ItemOf(const std::string& folder, int n) {
+    return DocumentItem(folder + "/" + std::to_string(n));
+  }
+  static Result<std::unordered_set<uint64_t>> Needed(uint64_t /*index*/) {
+    std::unordered_set<uint64_t> needed;
+    for (int n = 0; n < 200; ++n) needed.insert(LossId(ItemOf("surat", n)));
+    return needed;
+  }
+  void Append(const std::string& item, const std::string& payload, bool ends = true) {
+    v1::Record record;
+    record.set_index(++index_);
+    record.set_time_us(kNowUs);
+    record.set_kind(payload.empty() ? v1::RECORD_KIND_DELETE : v1::RECORD_KIND_PUT);
+    record.set_source(item.starts_with(kRoutinePrefix) ? "kembarctl/siti@tebo" : source_);
+    record.set_package("-");
+    record.set_item(item);
+    record.set_payload(payload);
+    record.set_batch_end(ends);
+    detector_.Take(record);
+  }
+  void Files(const std::string& folder, bool put) {
+    for (int n = 0; n < 200; ++n) {
+      Document file{.path = folder + "/" + std::to_string(n), .size = 1};
+      file.chunks = {file.sha256 = Sha256({file.path})};
+      Append(ItemOf(folder, n), put ? EncodeDocument(file) : "", n == 199);
+    }
+  }
+  size_t IncidentsAfterDeleting(const std::string& folder) {
+    Files(folder, /*put=*/false);
+    detector_.Conclude();
+    return detector_.findings().size();
+  }
+
+  static constexpr int64_t kNowUs = 1'800'000'000 * kJudgedSecond;
+  const std::string source_ = "documents/files";
+  uint64_t index_ = 1;
+  IncidentDetector detector_{source_, {}, {.point = {1, kNowUs}, .find_needed = Needed}};
+};
+
+TEST_F(FilesJudgeTest, AnAcceptedFolderCoversNoOther) {
+  Append(RoutineItem("mini/"), EncodeRoutine(true, ""));
+  EXPECT_EQ(IncidentsAfterDeleting("mini"), 0U);
+  ASSERT_EQ(IncidentsAfterDeleting("minimal"), 1U);
+  EXPECT_EQ(detector_.findings()[0].loss.lost, 200U);
+}
+
+TEST_F(FilesJudgeTest, AnAcceptedFolderCoversNoFileThatAPackageNeeds) {
+  Append(RoutineItem("surat/"), EncodeRoutine(true, ""));
+  EXPECT_EQ(IncidentsAfterDeleting("surat"), 1U);
+}
+
+TEST_F(FilesJudgeTest, DeletionsThatAPersonHasConfirmedAreNoIncident) {
+  Append(kIncidentAcceptPrefix + source_, EncodeAcceptance({.deletions = 200}));
+  EXPECT_EQ(IncidentsAfterDeleting("mini"), 0U);
+  EXPECT_EQ(IncidentsAfterDeleting("surat"), 1U);
+}
+
+TEST_F(FilesJudgeTest, TheLastGoodPointIsBeforeTheEncryptedCopies) {
+  const uint64_t good = index_;
+  Append(MissingFilesItem(source_), EncodeMissingState(MissingState::kMany));
+  Files("locked", /*put=*/true);
+  ASSERT_EQ(IncidentsAfterDeleting("surat"), 1U);
+  EXPECT_EQ(detector_.findings()[0].incident.last_good_index, good);
+}
+
+TEST(FoldersOfLoss, AreTheDeepestOnesAndLeaveOutAFewFiles) {
+  using Paths = std::vector<std::string>;
+  const Paths paths = {"a/mini/1/x", "a/mini/12/x", "a/mini/y", "b/c/x", "b/c/y", "z"};
+  EXPECT_EQ(FoldersOfLoss(paths, 4), Paths{"a/mini/"});
+  EXPECT_EQ(FoldersOfLoss(paths, 2), (Paths{"a/mini/", "b/c/"}));
+  EXPECT_EQ(FoldersOfLoss(paths, 1), Paths());
+}
+
+TEST(IncidentBook, ALossOutsideThePackagesOffersToAcceptItAndNoTakeover) {
+  const auto advice = [](const Alarm& alarm) { return AdviceOf(alarm).English(); };
+  Incident rows{.id = "9", .source = kJudgedSource, .tables = {"public.sesi"}};
+  EXPECT_EQ(SeverityOf(IncidentAlarm(rows)), Severity::kCritical);
+  EXPECT_TRUE(advice(IncidentAlarm(rows)).contains("incident accept --table public.sesi"));
+  EXPECT_TRUE(advice(IncidentAlarm(rows)).contains("--table public.sesi --as-of last-good"));
+  EXPECT_FALSE(advice(IncidentAlarm(rows)).contains("takeover"));
+  rows.packages = 1;
+  EXPECT_FALSE(advice(IncidentAlarm(rows)).contains("incident accept"));
+  EXPECT_TRUE(advice(IncidentAlarm(rows)).contains("takeover"));
+  const Alarm files = IncidentAlarm(
+      {.id = "9", .source = "documents/a", .kind = IncidentKind::kFilesLost, .folders = {"mini/"}});
+  EXPECT_TRUE(advice(files).contains("incident accept --folder mini "));
+  EXPECT_TRUE(advice(files).contains("--path mini --as-of last-good"));
+  EXPECT_FALSE(advice(WithoutFileNames(files)).contains("mini"));
 }
 
 // Overwrites so many of 5,000 files of packages, `rounds` times. Each version has this age.

@@ -60,7 +60,7 @@ uint64_t LostOf(LedgerSource* source) {
 uint32_t ClaimOf(LedgerSource* source) {
   const std::optional<incidents::Loss> loss = source->ledger.Judge();
   EXPECT_TRUE(loss);
-  return source->ledger.Open(loss.value_or(incidents::Loss()).last_good, {});
+  return source->ledger.Open(loss.value_or(incidents::Loss()).last_good, /*logged=*/false);
 }
 
 // Puts or deletes rows outside the packages, as one step.
@@ -238,36 +238,6 @@ TEST(Losses, AFolderMayBeMovedAgainAndBack) {
     }
     change(from, false);
     EXPECT_EQ(ledger.Judge().value_or(incidents::Loss()).lost, 300U);
-  }
-}
-
-TEST(Losses, HeldFilesAreBackWithTheirContentsAndNotWithTheirPaths) {
-  LedgerSource source(kOfFiles, 300);
-  std::vector<std::string> names;
-  for (uint32_t n = 0; n < 200; ++n) names.push_back(source.Name(n));
-  source.ledger.Hold(names, source.Next(), source.time_us, false);
-  const uint32_t claim = ClaimOf(&source);
-  source.End(kLedgerHour);
-  source.Put(0, 3, 1'000);
-  source.End();
-  EXPECT_EQ(source.ledger.Missing(claim).lost, 200U);
-  source.ledger.Hold({}, source.Next(), source.time_us, false);
-  EXPECT_EQ(source.ledger.Missing(claim).lost, 3U);
-  EXPECT_FALSE(source.ledger.Missing(claim).back);
-  source.Put(0, 3);
-  source.End();
-  EXPECT_TRUE(source.ledger.Missing(claim).back);
-}
-
-TEST(Losses, MoreHeldFilesAreAnotherLoss) {
-  LedgerSource source(kOfFiles, 500);
-  std::vector<std::string> names;
-  for (const uint32_t held : {150U, 400U}) {
-    const size_t before = names.size();
-    while (names.size() < held) names.push_back(source.Name(static_cast<uint32_t>(names.size())));
-    source.ledger.Hold(names, source.Next(), source.time_us, false);
-    EXPECT_EQ(source.ledger.Missing(ClaimOf(&source)).held, held - before);
-    source.End(kLedgerHour);
   }
 }
 

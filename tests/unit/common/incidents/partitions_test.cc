@@ -20,7 +20,7 @@ std::vector<std::string> TablesLostWithMonths(uint32_t dropped, std::string_view
   ledger.EndStep(2, /*intended=*/false);
   const std::optional<incidents::Loss> loss = ledger.Judge();
   if (!loss) return {};
-  return ledger.Missing(ledger.Open(loss->last_good, {})).tables;
+  return ledger.Missing(ledger.Open(loss->last_good, /*logged=*/false)).tables;
 }
 
 TEST(Partitions, CountAsTheirTableUnlessTheyHaveARowOfAPackage) {

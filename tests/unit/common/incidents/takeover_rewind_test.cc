@@ -64,11 +64,10 @@ class GoingBackTest : public testing::Test {
   void Compare(const std::string& of_changed, const std::string& of_deleted) {
     Files("changed", of_changed);
     if (!of_deleted.empty()) Files("deleted", of_deleted);
-    log_.Put("-", kIncidentAcceptPrefix + source_,
-             EncodeAcceptance({.deletions = 5, .left_out = true}));
     Files("later", "");
     Report();
   }
+  std::set<std::string> LeftOut() { return *ReadLeftOut(&log_, source_, log_.last()); }
   static LogPoint PointOf(uint64_t index) {
     return {index, static_cast<int64_t>(index) * 1'000'000};
   }
@@ -127,12 +126,12 @@ TEST_F(GoingBackTest, ALicenceIsExpectedOnlyIfTheTakeoverHasAskedAllRows) {
     log_.source = "kembarctl/siti@jambi";
     log_.Put("-", record.Item(), record.Encode());
     order_ = log_.Put("-", move_, WithTakeoverNote(EncodeWriterOrder({}), {"jambi"}));
-    EXPECT_EQ(Read(order_)->LeftOut().size(), all_rows ? 4U : 5U);
+    EXPECT_EQ(LeftOut().size(), all_rows ? 4U : 5U);
   }
 }
 
 TEST_F(GoingBackTest, TheFirstComparisonIsNoLossWhereverAJudgeBegins) {
-  EXPECT_EQ(Read()->LeftOut().size(), 5U);
+  EXPECT_EQ(LeftOut().size(), 5U);
   Compare("good", "good");
   for (uint64_t from = 1; from <= log_.last(); ++from) {
     EXPECT_TRUE(Read(from)->findings().empty()) << from;
@@ -158,18 +157,11 @@ TEST_F(GoingBackTest, ARestoredFileThatNeverComesIsLostUnlessItWasReleased) {
   EXPECT_TRUE(Read()->findings().empty());
 }
 
-TEST_F(GoingBackTest, AMissingDiskHidesFilesThatTheLogHasDeleted) {
-  const auto judge = Read();
-  judge->Hold({DocumentItem(kCanaryFile)}, judge->point(), /*hidden=*/true);
-  judge->Conclude();
-  ExpectLoss(*judge, 5, good_);
-}
-
 TEST_F(GoingBackTest, ALaterFileThatARowNeedsIsNotLeftOut) {
-  for (const std::string& item : Read()->LeftOut()) log_.needs.documents[item] = {"paket/1"};
-  EXPECT_TRUE(Read()->LeftOut().empty());
+  for (const std::string& item : LeftOut()) log_.needs.documents[item] = {"paket/1"};
+  EXPECT_TRUE(LeftOut().empty());
   Compare("good", "good");
-  ExpectLoss(*Read(), 5, order_ + 11);
+  ExpectLoss(*Read(), 5, order_ + 10);
 }
 
 TEST_F(GoingBackTest, AFileThatTheFirstComparisonHasFoundCountsAgain) {

@@ -72,6 +72,14 @@ TEST_F(SituationTest, ALostServerIsTakenOverOrFilledByItsHub) {
   EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl doctor", "jambi: kembarctl invite tebo"));
 }
 
+TEST_F(SituationTest, ALossOutsideThePackagesCostsNoLaterBids) {
+  tebo().answers = false;
+  Raise(Condition::kNoPrimary);
+  Raise(Condition::kRowsLost, "postgres/epns").values = {"7", "150", "0", "-", "-", "6"};
+  EXPECT_THAT(Text(), HasSubstr("--without tebo --as-of newest"));
+  EXPECT_THAT(Text(), Not(HasSubstr("last-good")));
+}
+
 TEST_F(SituationTest, TheStepsForASilentSiteBeginWithWhatWasSeen) {
   const Status seen(Code::kUnavailable, Msg::Plain("issued by Gateway"), Msg::Plain("exempt it"));
   tebo().answers = false;

@@ -44,7 +44,7 @@ inline std::map<Condition, std::vector<Alarm>> Alarms() {
       {Condition::kStandbyFilling, OfDatabaseStandby([](auto* s) { *s = {{.state = "filling"}}; })},
       {Condition::kStandbyEmpty,
        OfDatabaseStandby([](auto* s) { *s = {{.state = "following", .found_empty = true}}; })},
-      {Condition::kStandbyHeld, OfDirectoryStandby([](auto* s) { s->held = 120; })},
+      {Condition::kStandbyHeld, {{Condition::kStandbyHeld, {"120"}}}},  // of release 0.9.0
       {Condition::kStandbyAtLastGood, OfDatabaseStandby([](auto* s) { s->last_good_index = 7; })},
       {Condition::kStandbyIncomplete, OfDirectoryStandby([](auto* s) {
          s->refused = 1;

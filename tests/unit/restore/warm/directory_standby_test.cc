@@ -60,22 +60,6 @@ TEST(TaskFor, ReadsAFileAgainOnlyIfItsRecordIsNew) {
   EXPECT_EQ(StandbyFileActionFor(nullptr, nullptr, 7), StandbyFileAction::kNothing);
 }
 
-TEST(CountLost, DoesNotCountMovedFiles) {
-  Documents documents;
-  documents["new/a"].document.size = 3;
-  documents["new/a"].document.mtime_ns = 5;
-  const files::FileFacts moved{.size = 3, .mtime_ns = 5};
-  const files::FileFacts lost{.size = 3, .mtime_ns = 6};
-  EXPECT_EQ(CountLost({{"old/a", moved}, {"old/b", lost}}, documents), 1U);
-}
-
-TEST(DeletionLimit, NeedsManyFilesAndALargePart) {
-  const files::DeletionLimit limit{.percent = 20, .min = 10};
-  EXPECT_FALSE(limit.IsExceeded(9, 9));
-  EXPECT_FALSE(limit.IsExceeded(10, 50));
-  EXPECT_TRUE(limit.IsExceeded(11, 50));
-}
-
 class ClaimTest : public ::testing::Test {
  protected:
   ClaimTest() {

@@ -43,8 +43,8 @@ Status AppendVanished(Incident incident, const VanishedRows& found, IncidentReco
                    records->incident_reader.RecordAt(incident.last_good_index));
   incident.last_good_time_us = RecordTime(good);
   if (!found.packages.empty()) {
-    RETURN_IF_ERROR(incidents::LossAppraiser().Describe(records->incident_reader, found.packages,
-                                                        {}, &incident));
+    RETURN_IF_ERROR(incidents::LossAppraiser().Describe(
+        records->incident_reader, {.packages = found.packages}, {}, &incident));
   }
   LogError("{}", AlarmText(IncidentAlarm(incident)));
   return records->Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))});
