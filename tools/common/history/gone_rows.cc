@@ -57,8 +57,9 @@ Result<uint64_t> RecordBeforeNewRows(LogReader* log, const capture::SchemaHistor
 
 }  // namespace
 
-// A join on hashes, in three listings: find the items that the span has touched; load the rows from
-// before it, and presume the touched ones gone; then let each written row bring one back.
+// A join on hashes, in three listings: find the rows that the span has left untouched; load the
+// rows from before it, and presume the others gone; then let each written row bring one back. No
+// listing has deleted items, because these would be all keys that the table has ever had.
 Result<GoneRows> GoneRows::Read(LogReader* log, const capture::SchemaHistory& history,
                                 const TableSpan& span, const std::function<Status()>& tick) {
   GoneRows gone(span);
@@ -73,22 +74,25 @@ Result<GoneRows> GoneRows::Read(LogReader* log, const capture::SchemaHistory& hi
     });
   };
   const std::string prefix = RowPrefix(span.table);
-  std::vector<uint64_t> touched;
-  RETURN_IF_ERROR(list({.package = span.package,
-                        .item_prefix = prefix,
-                        .as_of = AtIndex(span.until),
-                        .deleted = true},
-                       [&](const Version& row) {
-                         if (row.index > span.from) touched.push_back(HashOfPackageAndItem(row));
-                       }));
-  if (touched.empty()) return gone;
-  std::ranges::sort(touched);
+  std::vector<uint64_t> untouched;
+  bool has_written = false;
+  RETURN_IF_ERROR(list({span.package, prefix, AtIndex(span.until)}, [&](const Version& row) {
+    has_written = has_written || row.index > span.from;
+    if (row.index <= span.from) untouched.push_back(HashOfPackageAndItem(row));
+  }));
+  if (!has_written) {
+    size_t rows_before = 0;
+    RETURN_IF_ERROR(
+        list({span.package, prefix, AtIndex(span.from)}, [&](const Version&) { ++rows_before; }));
+    if (rows_before == untouched.size()) return gone;
+  }
+  std::ranges::sort(untouched);
 
   const capture::TableShape* const after = ShapeFrom(history, span.heir, span.until);
   gone.PairColumns(*before, after != nullptr ? *after : *before);
   ASSIGN_OR_RETURN(const uint64_t since, RecordBeforeNewRows(log, history, span));
   const auto take_old = [&](const Version& row) {
-    const bool is_touched = std::ranges::binary_search(touched, HashOfPackageAndItem(row));
+    const bool is_touched = !std::ranges::binary_search(untouched, HashOfPackageAndItem(row));
     // The database never had a row that a person has appended to the log.
     if (!row.source.starts_with(kDatabaseSources) || (!is_touched && row.index > since)) return;
     gone.rows_.push_back({.hashes = gone.HashesOf(row, /*is_old=*/true),

@@ -81,5 +81,21 @@ TEST(SuspectTableTest, ItIsStoredAndCountsRowsOutsideThePackagesOnlyIfAsked) {
   EXPECT_THAT(suspect.Among(gone).packages, ::testing::ElementsAre("paket/1"));
 }
 
+TEST(SuspectTableTest, AllReloadsOfATableAreOneNoteThatNamesAllPackages) {
+  const auto reload = [](uint64_t index, const char* table, const char* package) {
+    return UnseenNote{{.rows = 2, .packages = {package}, .reloaded = {{"s", table}}}, index};
+  };
+  const std::vector<Alarm> alarms =
+      UnseenAlarms({reload(40, "a", "paket/1"), reload(30, "b", "paket/3"),
+                    reload(20, "a", "paket/1"), reload(10, "a", "paket/2")},
+                   "");
+  ASSERT_EQ(alarms.size(), 2U);
+  EXPECT_THAT(alarms[0].values,
+              ::testing::ElementsAre("6", "paket/1, paket/2",
+                                     "kembarctl restore package paket/1 --as-of 40 --keep-newer; "
+                                     "kembarctl restore package paket/2 --as-of 10 --keep-newer"));
+  EXPECT_EQ(alarms[1].values[1], "paket/3");
+}
+
 }  // namespace
 }  // namespace kembar::agent

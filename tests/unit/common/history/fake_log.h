@@ -46,6 +46,7 @@ class FakeLog : public LogReader {
       last = name;
       if (count > query.versions_max || (version.deleted && !query.deleted)) continue;
       if (!query.with_payload && !query.in_log_order && !query.any_order) version.payload.clear();
+      ++listed;
       RETURN_IF_ERROR(each(version));
     }
     return {};
@@ -57,6 +58,7 @@ class FakeLog : public LogReader {
 
   client::Needs needs;
   int lists = 0;
+  size_t listed = 0;                  // versions
   std::string source = "postgres/a";  // of the next records
 
  private:

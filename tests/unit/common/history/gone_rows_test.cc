@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -124,6 +125,23 @@ TEST_F(GoneRowsTest, TheStreamMayBringTheRowsBeforeTheCopyDeletesTheOldItems) {
   table_.storage = "whole";
   EndCopy();
   EXPECT_EQ(Compared().ByPackage(), (Counts{{"q", {1, 0}}}));
+}
+
+TEST_F(GoneRowsTest, AReloadCostsWhatTheTableHoldsToday) {
+  std::set<size_t> costs;
+  std::string key = "1";
+  for (int night = 10; night < 50; ++night) {
+    from_ = log_.last();
+    log_.Delete("p", "row/s.bid/" + key);
+    key = std::to_string(night);
+    PutBid("p", key, key, key);
+    EndCopy();
+    log_.listed = 0;
+    const auto rows = GoneRows::Read(&log_, schema_, {table_.name, table_.name, from_, until_});
+    EXPECT_EQ(rows->ByPackage(), (Counts{{"p", {1, 0}}}));
+    costs.insert(log_.listed);
+  }
+  EXPECT_EQ(costs.size(), 1U);
 }
 
 TEST_F(GoneRowsTest, EqualRowsCountOneByOne) {

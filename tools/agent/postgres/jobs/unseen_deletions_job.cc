@@ -2,6 +2,8 @@
 #include "tools/agent/postgres/jobs/unseen_deletions_job.h"
 
 #include <algorithm>
+#include <map>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -65,7 +67,22 @@ Status UnseenDeletionsJob::RecordSuspect(const UnseenNote& note) {
   return {};
 }
 
+// Each new row is compared with all followed reloads, so their number must not grow.
+void UnseenDeletionsJob::LimitFollowing() {
+  constexpr size_t kFollowedMax = 4;
+  std::map<TableName, std::vector<uint64_t>> later;  // the indexes of the notes, the newest first
+  for (WatchedNote& one : notes_ | std::views::reverse) {
+    if (!one.note.suspect) continue;
+    std::vector<uint64_t>& indexes = later[one.note.suspect->table];
+    if (indexes.size() >= kFollowedMax && !one.follows_to)
+      one.follows_to = indexes[indexes.size() - kFollowedMax];
+    if (one.follows_to && one.note.is_counted()) one.rows.reset();
+    indexes.push_back(one.note.index);
+  }
+}
+
 Status UnseenDeletionsJob::Poll() {
+  LimitFollowing();
   const auto can_count = [this](const WatchedNote& one) {
     return one.rows || (one.note.suspect && state_.tables.contains(one.note.suspect->heir));
   };
@@ -97,7 +114,7 @@ Status UnseenDeletionsJob::Poll() {
 // It waits until the log has the end of the deletions, and a whole table under the awaited name.
 Status UnseenDeletionsJob::Compare(WatchedNote* watched) {
   const UnseenNote& note = watched->note;
-  if (!note.suspect) return {};
+  if (!note.suspect || (watched->follows_to && note.is_counted())) return {};
   const SuspectTable& suspect = *note.suspect;
   if (!state_.tables.contains(suspect.heir) || state_.pending.contains(suspect.heir)) return {};
   ASSIGN_OR_RETURN(const capture::SchemaHistory schema, log_.ReadSchemaHistory());
@@ -140,6 +157,7 @@ Status UnseenDeletionsJob::Follow() {
     for (WatchedNote& one : notes_) {
       if (!one.rows || record.index <= one.read_until) continue;
       one.read_until = record.index;
+      if (one.follows_to && record.index > *one.follows_to) continue;
       if (one.rows->TakeLater(record)) one.has_news = true;
     }
     return stream_.Tick();
@@ -169,7 +187,7 @@ Status UnseenDeletionsJob::Count(WatchedNote* watched) {
   if (gone > 0 && is_loading) return {};
   note.deletions = watched->found;
   if (!std::exchange(note.suspect->counted, true) && gone > 0)
-    LogWarning("{}", AlarmText(UnseenAlarm(note, DsnForPeople(postgres_.dsn))));
+    LogWarning("{}", AlarmText(UnseenAlarms({note}, DsnForPeople(postgres_.dsn)).front()));
   batches_.Add(PutDraft(UnseenItem(source_), EncodeUnseen(note)));
   return batches_.FlushIfFull();
 }
@@ -180,8 +198,11 @@ void UnseenDeletionsJob::Show() {
            (one.note.is_counted() && one.note.deletions.rows == 0);
   });
   const auto before = std::exchange(stats_.unseen, {});
-  for (const WatchedNote& one : notes_)
-    stats_.NoteUnseen(one.note.deletions, one.note.index, one.note.time_us);
+  for (const WatchedNote& one : notes_) {
+    UnseenDeletions gone = one.note.deletions;
+    if (one.note.suspect) gone.reloaded = {one.note.suspect->table};
+    stats_.NoteUnseen(gone, one.note.index, one.note.time_us);
+  }
   const auto rows = [](const auto& one) { return one.second.deletions.rows; };
   if (!std::ranges::equal(before, stats_.unseen, {}, rows, rows)) context_->Publish();
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/rows/unseen_deletions.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "replicator/base/escape.h"
@@ -11,6 +12,16 @@
 #include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
+namespace {
+
+std::optional<std::string> FirstNewName(const std::set<std::string>& names,
+                                        const std::set<std::string>& known) {
+  const auto found = std::ranges::find_if(
+      names, [&known](const std::string& one) { return !known.contains(one); });
+  return found == names.end() ? std::nullopt : std::optional(*found);
+}
+
+}  // namespace
 
 UnseenDeletions SuspectTable::Among(
     const std::map<std::string, history::GoneRows::Count>& packages) const {
@@ -38,6 +49,7 @@ void UnseenDeletions::Add(const UnseenDeletions& more) {
   rows += more.rows;
   packages.insert(more.packages.begin(), more.packages.end());
   tables.insert(more.tables.begin(), more.tables.end());
+  reloaded.insert_range(more.reloaded);
 }
 
 std::string UnseenItem(const std::string& source) {
@@ -77,21 +89,41 @@ UnseenNote DecodeUnseen(std::string_view payload) try {
   return {};
 }
 
-Alarm UnseenAlarm(const UnseenNote& note, const std::string& dsn) {
-  const UnseenDeletions& gone = note.deletions;
-  std::vector<std::string> names(gone.packages.begin(), gone.packages.end());
-  names.insert(names.end(), gone.tables.begin(), gone.tables.end());
-  const std::string as_of = " --as-of " + std::to_string(note.index);
-  std::vector<std::string> commands;
-  if (!gone.packages.empty())
-    commands.push_back("kembarctl restore package " + ShellWord(*gone.packages.begin()) + as_of +
-                       " --keep-newer");
-  if (!gone.tables.empty()) {
-    commands.push_back("kembarctl restore postgres --dsn " + ShellWord(dsn) + " --table " +
-                       ShellWord(*gone.tables.begin()) + as_of);
+std::vector<Alarm> UnseenAlarms(const std::vector<UnseenNote>& notes, const std::string& dsn) {
+  constexpr size_t kCommandsMax = 4;  // a report must stay short
+  struct Summary {
+    UnseenDeletions gone;
+    std::vector<std::string> commands;
+  };
+  std::vector<Summary> summaries;
+  for (const UnseenNote& note : notes) {
+    const auto shares_table = [&note](const Summary& one) {
+      return std::ranges::find_first_of(one.gone.reloaded, note.deletions.reloaded) !=
+             one.gone.reloaded.end();
+    };
+    const auto same = std::ranges::find_if(summaries, shares_table);
+    Summary& summary = same == summaries.end() ? summaries.emplace_back() : *same;
+    // Each reload has its own recovery point. An earlier one gets a command for a further name.
+    const std::string as_of = " --as-of " + std::to_string(note.index);
+    if (const auto package = FirstNewName(note.deletions.packages, summary.gone.packages)) {
+      summary.commands.push_back("kembarctl restore package " + ShellWord(*package) + as_of +
+                                 " --keep-newer");
+    }
+    if (const auto table = FirstNewName(note.deletions.tables, summary.gone.tables)) {
+      summary.commands.push_back("kembarctl restore postgres --dsn " + ShellWord(dsn) +
+                                 " --table " + ShellWord(*table) + as_of);
+    }
+    summary.gone.Add(note.deletions);
   }
-  return {Condition::kDeletionsUnseen,
-          {std::to_string(gone.rows), sql::NamesText(names), Join(commands, "; ")}};
+  std::vector<Alarm> alarms;
+  for (auto& [gone, commands] : summaries) {
+    std::vector<std::string> names(gone.packages.begin(), gone.packages.end());
+    names.append_range(gone.tables);
+    commands.resize(std::min(commands.size(), kCommandsMax));
+    alarms.push_back({Condition::kDeletionsUnseen,
+                      {std::to_string(gone.rows), sql::NamesText(names), Join(commands, "; ")}});
+  }
+  return alarms;
 }
 
 }  // namespace kembar::agent

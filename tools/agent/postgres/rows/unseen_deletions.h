@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "replicator/health/conditions/conditions.h"
 #include "replicator/schema/items.h"
@@ -27,6 +28,7 @@ struct UnseenDeletions {
   uint64_t rows = 0;
   std::set<std::string> packages = {};
   std::set<std::string> tables = {};  // of the rows outside the packages
+  std::set<TableName> reloaded = {};  // the suspects that have lost them; it is not in the payload
 };
 
 // A table whose rows a reconciliation or a TRUNCATE has deleted.
@@ -62,7 +64,8 @@ std::string UnseenItem(const std::string& source);
 std::string EncodeUnseen(const UnseenNote& note);
 // Accepts any bytes. A note that cannot be read has no rows.
 UnseenNote DecodeUnseen(std::string_view payload);
-// `dsn` has no password.
-Alarm UnseenAlarm(const UnseenNote& note, const std::string& dsn);
+// One alarm for all `notes` about the same table. Both lists have the newest first. `dsn` has no
+// password.
+std::vector<Alarm> UnseenAlarms(const std::vector<UnseenNote>& notes, const std::string& dsn);
 
 }  // namespace kembar::agent

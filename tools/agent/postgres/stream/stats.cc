@@ -3,6 +3,7 @@
 #include "tools/agent/postgres/stream/stats.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "replicator/base/cause.h"
@@ -15,12 +16,13 @@ namespace {
 
 void AddUnseenNotes(const SourceStats& s, const common::PostgresConfig& config, int64_t now_us,
                     std::vector<Alarm>* alarms) {
-  constexpr int kNotesMax = 4;  // a report must stay short
-  int left = kNotesMax;
-  for (auto note = s.unseen.rbegin(); note != s.unseen.rend() && left > 0; ++note, --left) {
-    if (now_us - note->second.time_us < kUnseenShownUs)
-      alarms->push_back(UnseenAlarm(note->second, DsnForPeople(config.dsn)));
+  constexpr size_t kNotesMax = 4;  // a report must stay short
+  std::vector<UnseenNote> notes;
+  for (const auto& [index, note] : s.unseen | std::views::reverse) {
+    if (now_us - note.time_us < kUnseenShownUs) notes.push_back(note);
   }
+  if (notes.empty()) return;
+  alarms->append_range(UnseenAlarms(notes, DsnForPeople(config.dsn)) | std::views::take(kNotesMax));
 }
 
 // Whether the stream is behind because of a copy that makes progress. Then a person can only wait.
