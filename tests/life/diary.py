@@ -113,6 +113,7 @@ class Diary:
         self.letter = 0  # the last number of LETTERS
         self.causes = []
         self.mistakes = []
+        self.repairs = []  # the Acts of the commits that are the operator's commands, and not SPSE's
         self.done = 0.0  # when the last step or transaction has ended
         self.waits = []  # (seconds, statement) for each statement that has waited for a lock of Kembar
         self.logins = []  # how many seconds each has taken during maintenance

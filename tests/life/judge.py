@@ -301,6 +301,8 @@ def peace(diary, seen):
     yield from (Fault("login-held-up", f"for {seconds:.1f} s") for seconds in diary.logins if seconds > WAIT_MAX_S)
     troubles = [cause.act for cause in diary.causes if cause.kind in HOLD_COMMITS]
     for act in (commit.act for commit in diary.commits if commit.act.accepted < math.inf):
+        if act in diary.repairs:
+            continue
         if act.accepted - act.begun > STANDSTILL_S and not (act.accepted > diary.waiting_since and any(
                 one.begun < act.accepted and act.begun < seen.heard_after(one.accepted) for one in troubles)):
             yield Fault("commit-held-up", f"for {act.accepted - act.begun:.1f} s")

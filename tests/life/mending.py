@@ -89,6 +89,7 @@ class Mending:
                 if found.get(name) != state.rows.get(name):
                     self.diary.rows[table][name].add(act, found.get(name))
         self.spse.note_foreign_commit(act)
+        self.diary.repairs.append(act)
         self.uploads.note_restored(act, run.database.tables[DOCUMENTS].rows)
 
     def _may_omit_as_of(self, past):

@@ -113,8 +113,7 @@ class DeletionFinder {
       if (one.deleted)
         deletions.push_back({package_, one.item, one.index, one.time_us, true, {}, {}});
     }
-    ASSIGN_OR_RETURN(const auto expired,
-                     FindCleanedUpRows(log_, deletions, kDeletionGapUs));
+    ASSIGN_OR_RETURN(const auto expired, FindCleanedUpRows(log_, deletions, kDeletionGapUs));
     std::erase_if(changes,
                   [&](const auto& one) { return one.deleted && expired.contains(one.item); });
     found_->unseen.clear();

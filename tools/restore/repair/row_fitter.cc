@@ -249,13 +249,14 @@ Status RowFitter::TakeGiven(FittedRow* row) {
   for (const std::string& column : sql::PayloadColumns(table)) {
     const auto given = given_.find(table.name.Display() + "." + column);
     const capture::Value* const known = row->row.Find(column);
-    auto value = known != nullptr ? std::optional(*known) : std::nullopt;
+    std::optional<capture::Value> value;  // nothing: the row lacks it, which is not NULL
+    if (known != nullptr) value.emplace(*known);
     const bool is_open = row->unknown.contains(column) || row->path->FirstName(column) == nullptr;
     if (given != given_.end() && is_open && row->given.insert(column).second) {
       row->unknown.erase(column);
       value.reset();
       if (strcasecmp(given->second.c_str(), "DEFAULT") != 0) {
-        ASSIGN_OR_RETURN(value, Evaluate(*row, column, *given));
+        ASSIGN_OR_RETURN(value.emplace(), Evaluate(*row, column, *given));
       }
     }
     if (!value) continue;
