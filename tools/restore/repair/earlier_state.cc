@@ -317,13 +317,16 @@ Result<RowChoice> EarlierState::Choose(const KeyHistory& history, const capture:
     return RowChoice{RowChoice::Kind::kInsert, std::move(whole)};
   }
   const std::string table = row.fitted.path->today().name.Display();
-  for (const std::string& column : row.fitted.unknown)
-    account->Note({Misfit::Kind::kKept, table + "." + column}, AsOf(row));
+  for (const std::string& column : row.fitted.unknown) {
+    if (row.fitted.path->FirstName(column) != nullptr)
+      account->Note({Misfit::Kind::kKept, table + "." + column}, AsOf(row));
+  }
   RowChoice choice{RowChoice::Kind::kDiffers, OwnValues(row.fitted)};
   choice.staying = ColumnsThatDiffer(choice.write, *now);
   if (choice.staying.empty())
     return RowChoice{.kind = RowChoice::Kind::kUnchanged, .is_final = row.fitted.unknown.empty()};
   choice.item = row.put.item;
+  account->NoteOldValues(row.fitted, AsOf(row));
   ASSIGN_OR_RETURN(const ItemVersions* const versions, VersionsInAllPackages(row));
   ASSIGN_OR_RETURN(choice.is_older, IsOlder(row, *versions, *now));
   if (!choice.is_older) RETURN_IF_ERROR(FindTaker(history, *versions, &choice));

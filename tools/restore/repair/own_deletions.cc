@@ -22,23 +22,26 @@ namespace {
 using history::Version;
 using Versions = ItemVersions;
 
-// The deleted rows that the last few copies of their tables may have found missing.
-std::set<std::string> DeletedBeforeLastCopies(const capture::SchemaHistory& schema,
-                                              const std::map<std::string, Versions>& items) {
+// The times of the deletions that the last few copies of each table may have found. A copy writes
+// its own deletions after all others.
+std::set<int64_t> TimesOfLastCopies(const capture::SchemaHistory& schema,
+                                    const std::map<std::string, Versions>& items) {
   constexpr size_t kCopiesMax = 3;
-  std::map<TableName, std::map<uint64_t, std::set<std::string>, std::greater<>>> by_copy;
+  std::map<TableName, std::map<uint64_t, const Version*, std::greater<>>> last_by_copy;
   for (const auto& [item, versions] : items) {
     if (!versions[0].deleted || !IsRowItem(item)) continue;
     const TableName table = ParseItem(item).table;
-    if (const auto* const end = schema.NextEnd(table, versions[0].index))
-      by_copy[table][end->index].insert(item);
+    const capture::TableRecord* const end = schema.NextEnd(table, versions[0].index);
+    if (end == nullptr) continue;
+    const Version*& last = last_by_copy[table][end->index];
+    if (last == nullptr || last->index < versions[0].index) last = versions.data();
   }
-  std::set<std::string> rows;
-  for (auto& copies : std::views::values(by_copy)) {
-    for (auto& found : copies | std::views::values | std::views::take(kCopiesMax))
-      rows.merge(found);
+  std::set<int64_t> times;
+  for (const auto& copies : std::views::values(last_by_copy)) {
+    for (const Version* const last : copies | std::views::values | std::views::take(kCopiesMax))
+      times.insert(last->time_us);
   }
-  return rows;
+  return times;
 }
 
 class DeletionFinder {
@@ -58,7 +61,7 @@ class DeletionFinder {
     ASSIGN_OR_RETURN(const std::string own_row, OwnRow(as_of));
     if (times.size() <= kFirstTimes) return DeletionAmong(items, own_row, as_of);
     ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log_));
-    const std::set<std::string> maybe_unseen = DeletedBeforeLastCopies(lineage.history(), items);
+    const std::set<int64_t> maybe_unseen = TimesOfLastCopies(lineage.history(), items);
     for (size_t count = kFirstTimes; count < times.size(); count *= 4) {
       int64_t from_us = *std::next(times.begin(), static_cast<ptrdiff_t>(count) - 1);
       if (items.contains(own_row) && items.at(own_row)[0].deleted)
@@ -67,7 +70,7 @@ class DeletionFinder {
           std::from_range, items | std::views::filter([&](const auto& one) {
                              const Version& last = one.second[0];
                              return !last.deleted || !IsRowItem(last.item) ||
-                                    last.time_us >= from_us || maybe_unseen.contains(last.item);
+                                    last.time_us >= from_us || maybe_unseen.contains(last.time_us);
                            }));
       ASSIGN_OR_RETURN(auto deletion, DeletionAmong(recent, own_row, as_of));
       if (deletion && deletion->settled_us >= from_us) return deletion;

@@ -115,10 +115,14 @@ void FitAccount::NoteLost(const MigrationPath& path, const std::string& column, 
        as_of);
 }
 
-void FitAccount::NoteWhole(const FittedRow& row, uint64_t as_of) {
-  const std::string table = row.path->today().name.Display();
-  if (row.path->by_name()) Note({Misfit::Kind::kByName, table}, as_of);
+void FitAccount::NoteOldValues(const FittedRow& row, uint64_t as_of) {
+  if (row.path->by_name()) Note({Misfit::Kind::kByName, row.path->today().name.Display()}, as_of);
   for (const std::string& column : row.lost) NoteLost(*row.path, column, as_of);
+}
+
+void FitAccount::NoteWhole(const FittedRow& row, uint64_t as_of) {
+  NoteOldValues(row, as_of);
+  const std::string table = row.path->today().name.Display();
   for (const std::string& column : row.row.columns) {
     if (row.path->FirstName(column) == nullptr && !row.given.contains(column))
       Note({Misfit::Kind::kFilled, table + "." + column}, as_of);

@@ -96,7 +96,8 @@ class FitAccount {
   // The log has each row at the record `as_of`.
   void Note(const Misfit& misfit, uint64_t as_of);
   void NoteLost(const MigrationPath& path, const std::string& column, uint64_t as_of);
-  // Of a row that is written as a whole.
+  // Of a row that differs from the database's, and of one that is written as a whole.
+  void NoteOldValues(const FittedRow& row, uint64_t as_of);
   void NoteWhole(const FittedRow& row, uint64_t as_of);
   bool needs_values() const { return !needed_.empty(); }
   // The question, as an error. It offers the old values. OK: no value is needed.

@@ -417,10 +417,12 @@ Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHand
     one.command = command(with_target ? one.as_of : 0);
     return one;
   };
-  // While an incident is open, a restore needs an explicit restore target.
-  ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
-  const bool needs_target =
-      !deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET;
+  bool needs_target = !deletion.standing || as_of.at_case() != v1::AsOf::AT_NOT_SET;
+  if (!needs_target) {
+    // While an incident is open, a restore needs an explicit restore target.
+    ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
+    needs_target = !incidents.empty();
+  }
   const int64_t time_us = (deletion.whole ? own->items : deletion.items).front().time_us;
   PackageDeletion found{
       describe(time_us, deletion.items, needs_target), deletion.whole, deletion.standing, {}};

@@ -73,6 +73,17 @@ class Migrations(OldRowsCase):
                     "public.tawar.dibuat=DEFAULT", *also)
         self.assertEqual(self.sql("SELECT harga, dibuat IS NULL FROM tawar WHERE id = 7"), "210|f")
 
+    def test_later_work_is_a_conflict_after_a_copy_and_a_null_comes_back(self):
+        self.open_office()
+        self.change("UPDATE tawar SET berkas = NULL WHERE id = 7")
+        moment = self.change("UPDATE tawar SET berkas = 'b7' WHERE id = 7")  # as it was at first
+        self.change("ALTER TABLE tawar ADD sah int DEFAULT 1")
+        for words in (["package", "paket/7"], ["postgres", "--table", "public.tawar"]):
+            answer = self.repair(*words, "--as-of", moment, "--output", "json", code=1).json()
+            self.assertEqual([(row["key"], row["columns"]) for row in answer["staying"]], [("7", ["berkas"])])
+        self.repair("package", "paket/7", "--as-of", moment, "--overwrite", "--set", "public.tawar.sah=2")
+        self.assertEqual(self.sql("SELECT berkas IS NULL, sah FROM tawar WHERE id = 7"), "t|2")
+
     def test_the_last_deletion_is_found_behind_many_reloads(self):
         self.open_office()
         for night in range(1, 9):

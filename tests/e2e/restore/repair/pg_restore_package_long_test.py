@@ -112,6 +112,16 @@ class Taken(DeletedPackage):
         self.recorded()
         self.expect_conflict(["content"], ["dok_penawaran"])
 
+    def test_a_table_alone_gets_no_row_that_leads_to_another_packages_file(self):
+        self.upload(1, "lain.rhs")
+        self.attach(1, 2)
+        self.recorded()
+        before = self.state()
+        answer = self.cluster.ctl_json("restore", "postgres", "--dsn", self.dsn, "--table", "public.dok_penawaran",
+                                       "--as-of", self.moment, "--overwrite")
+        self.assertEqual([row["cause"] for row in answer["held_back"]], ["file-taken"])
+        self.assertEqual(self.state(), before)  # nor its parents
+
     def test_a_number_that_the_log_has_not_seen(self):
         self.agent.stop()
         self.upload(1, BID)
