@@ -123,14 +123,12 @@ TEST_F(RestorePlanTest, ARepairCountsOnlyTheLaterWorkThatItReplaces) {
   request.last = history_.Put("paket/2", "row/public.t/2", "not in the database");
   RestorePlan plan = Plan(request);
   EXPECT_EQ(KindsOfLosses(plan.losses), "later-work ");
-  CountOnlyReplaced(&history_, request, {}, &plan);
+  CountOnlyReplaced(request, {}, {}, &plan);
   EXPECT_EQ(KindsOfLosses(plan.losses), "");
-  const std::vector<ReplacedRow> rows = {
-      {"paket/1", "row/public.t/1", Sha256({"changed back"}), true},
-      {"paket/2", "row/public.t/2", Sha256({"of an old dump"}), true},
-      {"paket/3", "row/public.t/3", Sha256({"never recorded"}), false},
-      {.package = "paket/4", .item = "row/public.t/4", .stays = true}};
-  CountOnlyReplaced(&history_, request, {rows}, &plan);
+  const std::vector<ReplacedRow> rows = {{.package = "paket/1", .loses_work = true},
+                                         {.package = "paket/2"},
+                                         {.package = "paket/3", .loses_work = true}};
+  CountOnlyReplaced(request, rows, {}, &plan);
   EXPECT_EQ(CostMsg(plan.losses.at(0).cost).English(), "2 rows, in 2 packages (paket/1, paket/3)");
 }
 

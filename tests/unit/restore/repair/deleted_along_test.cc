@@ -5,10 +5,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/unit/assert_ok.h"
-#include "tests/unit/common/history/fake_log.h"
-#include "tools/restore/repair/dependents.h"
-
 namespace kembar::restore {
 namespace {
 
@@ -38,29 +34,6 @@ TEST(DeletedAlong, TellsItsTransactionFromItsNeighbours) {
   along.EndTransaction();
   EXPECT_THAT(TextsOfAlong(along),
               testing::ElementsAre("watcher - perhaps", "journal -", "orphan q"));
-}
-
-TEST(Inherited, RowsThatAnEarlierAgentLeftWithoutAPackageAreFound) {
-  history::FakeLog log;
-  log.Put("-", "row/s.bid_2026/7", R"({"id":"7","paket":"1"})");
-  log.Put("-", "row/s.bid_2026/8", R"({"id":"8","paket":"2"})");
-  const uint64_t end = log.Put("-", "row/s.price/1", R"({"id":"1","bid":"7"})");
-  history::CapturedDatabase captured;
-  for (const char* table : {"paket", "bid", "bid_2026", "price"}) {
-    captured.tables[{"s", table}] = {
-        .name = {"s", table}, .root = {"s", table}, .columns = {}, .key = {"id"}};
-  }
-  captured.mapping =
-      "[[package]]\ntable = 's.paket'\nprefix = 'paket/'\n"
-      "[[member]]\ntable = 's.bid'\ncolumn = 'paket'\nparent = 's.paket'\n"
-      "[[member]]\ntable = 's.price'\ncolumn = 'bid'\nparent = 's.bid'\n";
-  postgres::Heirs heirs;
-  heirs[{"s", "bid"}].insert(TableName{"s", "bid_2026"});
-  const auto found = FindInherited(&log, captured, heirs, end, "paket/1", {});
-  ASSERT_OK(found);
-  ASSERT_EQ(found->size(), 2U);
-  EXPECT_EQ(found->front().version.item, "row/s.bid_2026/7");
-  EXPECT_EQ(found->back().version.item, "row/s.price/1");
 }
 
 }  // namespace
