@@ -24,6 +24,10 @@ NOT_NEEDED = "this dump is not needed"
 
 
 class JobCase(RoutineCase):
+    def open_office(self, *args, **keys):
+        super().open_office(*args, **keys)
+        self.cluster.accept_lack("no-documents")
+
     def critical(self):
         return {one["id"]: str(one) for one in self.cluster.status()["alarms"] if one["severity"] == "critical"}
 
