@@ -103,12 +103,7 @@ std::optional<ShownDeletion> FindShownDeletion(const Context& context, const std
   if (!found.ok() || !found->has_value()) return {};
   ShownDeletion shown{**found};
   if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return shown;
-  const auto deletions = [&]() -> Result<std::set<uint64_t>> {
-    ASSIGN_OR_RETURN(const auto log, history::OpenLog(context.handle));
-    return changes::DeletionsOfRows(log.get(), package, {shown.items.begin(), shown.items.end()});
-  }();
-  if (!deletions.ok()) WarnOfUnknownChanges(deletions.status());
-  if (deletions.ok()) shown.shared = FindSharedUndos(context, package, *deletions);
+  shown.shared = FindSharedUndos(context, package, shown.row_records);
   return shown;
 }
 

@@ -121,14 +121,4 @@ Result<std::vector<SharedChange>> FindSharedChanges(LogReader* log, const std::s
   return found;
 }
 
-Result<std::set<uint64_t>> DeletionsOfRows(LogReader* log, const std::string& package,
-                                           const std::set<std::string>& items) {
-  std::set<uint64_t> deletions;
-  RETURN_IF_ERROR(log->Versions({package, kRowPrefix, kNewestRecord}, [&](const Version& row) {
-    if (row.deleted && items.contains(row.item)) deletions.insert(row.index);
-    return true;
-  }));
-  return deletions;
-}
-
 }  // namespace kembar::changes

@@ -25,8 +25,4 @@ struct SharedChange {
 Result<std::vector<SharedChange>> FindSharedChanges(LogReader* log, const std::string& package,
                                                     std::set<uint64_t> deletions);
 
-// The records that have deleted those of `items` which are rows of the package.
-Result<std::set<uint64_t>> DeletionsOfRows(LogReader* log, const std::string& package,
-                                           const std::set<std::string>& items);
-
 }  // namespace kembar::changes

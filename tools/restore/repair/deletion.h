@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -53,6 +54,7 @@ struct DeletedItems {
 struct PackageDeletion : DeletedItems {
   bool whole = false, standing = false;  // as in Deletion
   std::vector<DeletedItems> unseen;  // other deletions that are ItemChange::unseen, newest first
+  std::set<uint64_t> row_records = {};  // those that have deleted its own rows
 };
 
 // The name of a row or a document for people.

@@ -10,6 +10,7 @@
 #include "tools/common/history/gone_rows.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/sql/sql.h"
+#include "tools/restore/repair/package_history.h"
 
 namespace kembar::restore {
 namespace {
@@ -324,43 +325,42 @@ Result<Lineage::Cause> Lineage::CauseOf(history::LogReader* log, const history::
 }
 
 Status DiscountMigrations(history::LogReader* log, const std::string& package,
-                          const std::set<uint64_t>& rewrites, const v1::AsOf& as_of,
-                          std::vector<ItemChange>* changes) {
+                          const v1::AsOf& as_of, std::vector<ItemChange>* changes) {
+  const auto deletes_row = [](const ItemChange& one) {
+    return one.deleted && !IsDocument(one.item);
+  };
+  if (std::ranges::none_of(*changes, deletes_row)) return {};
+  Result<Lineage> lineage = Lineage::Read(log);
+  if (lineage.status().code() == Code::kNotFound) return {};  // no database has these rows
+  RETURN_IF_ERROR(lineage.status());
   std::set<std::string> living;
-  for (const ItemChange& change : *changes) {
+  for (ItemChange& change : *changes) {
     if (!IsDocument(change.item)) living.insert(change.item);
+    if (!change.deleted) continue;
+    ASSIGN_OR_RETURN(const TableRecord* const copy,
+                     lineage->CopyOf(log, {.item = change.item, .index = change.index}));
+    change.unseen = copy != nullptr;
+  }
+  // Only a copy gives rows other names. To find these, the node reads the package's whole history.
+  std::set<uint64_t> rewrites;
+  if (std::ranges::any_of(*changes, &ItemChange::unseen)) {
+    ASSIGN_OR_RETURN(rewrites, ReadRewrites(log->node(), log->name(), package, as_of));
   }
   std::set<uint64_t> discounted;  // deletions
-  bool deletes_rows = false;
   for (const ItemChange& change : *changes) {
     if (!change.deleted) continue;
-    deletes_rows = deletes_rows || !IsDocument(change.item);
     if (rewrites.contains(change.index)) {
       discounted.insert(change.index);
     } else {
       living.erase(change.item);
     }
   }
-  const auto discount = [&] {
-    std::erase_if(*changes, [&](const ItemChange& one) {
-      return one.deleted && discounted.contains(one.index);
-    });
-    return Status();
-  };
-  if (!deletes_rows) return discount();
-  Result<Lineage> lineage = Lineage::Read(log);
-  if (lineage.status().code() == Code::kNotFound) return discount();  // no database has these rows
-  RETURN_IF_ERROR(lineage.status());
   ASSIGN_OR_RETURN(auto fates,
                    FindFatesAfterRebuilds(log, &*lineage, package, rewrites, as_of, *changes));
   for (ItemChange& change : *changes) {
     const history::Version row{
         .item = change.item, .index = change.index, .deleted = change.deleted};
     const RowFate fate = change.deleted ? fates[change.index] : RowFate::kUntouched;
-    if (change.deleted) {
-      ASSIGN_OR_RETURN(const TableRecord* const copy, lineage->CopyOf(log, row));
-      change.unseen = copy != nullptr;
-    }
     // A row that a rebuild has lost stays deleted. If it is back in any form, or if only a
     // migration has written this record, the record is discounted.
     if (fate == RowFate::kGone) {
@@ -374,7 +374,10 @@ Status DiscountMigrations(history::LogReader* log, const std::string& package,
     if (change.deleted) discounted.insert(change.index);
     change.time_us = 0;  // the row lives, but it is older than any deletion
   }
-  return discount();
+  std::erase_if(*changes, [&](const ItemChange& one) {
+    return one.deleted && discounted.contains(one.index);
+  });
+  return {};
 }
 
 Status DropRebuilds(history::LogReader* log, history::ItemVersions* deletions) {

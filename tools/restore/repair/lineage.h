@@ -90,10 +90,9 @@ class Lineage {
 
 // Takes the records by which the agent has only followed a migration out of a package's changes.
 // They are neither a deletion nor work. A dropped table counts as deleted only if no row is left.
-// A row that a rebuilt table lacks stays deleted, even if it is among the node's `rewrites`.
+// A row that a rebuilt table lacks stays deleted, even if it is among the node's rewrites.
 Status DiscountMigrations(history::LogReader* log, const std::string& package,
-                          const std::set<uint64_t>& rewrites, const v1::AsOf& as_of,
-                          std::vector<ItemChange>* changes);
+                          const v1::AsOf& as_of, std::vector<ItemChange>* changes);
 
 // Removes the deletions of rebuilds. These concern all packages, and so tie no rows together.
 Status DropRebuilds(history::LogReader* log, history::ItemVersions* deletions);

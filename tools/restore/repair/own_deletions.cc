@@ -13,7 +13,6 @@
 #include "tools/common/mapping/mapping.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/repair/lineage.h"
-#include "tools/restore/repair/package_history.h"
 #include "tools/restore/repair/reinserted_rows.h"
 
 namespace kembar::restore {
@@ -98,8 +97,6 @@ class DeletionFinder {
     std::erase_if(changes, [&](const auto& one) { return successors.contains(one.item); });
     if (deleted.empty()) return std::optional<Deletion>();
     ASSIGN_OR_RETURN(const auto moves, FindMoves(log_, deleted));
-    ASSIGN_OR_RETURN(const auto rewrites,
-                     ReadRewrites(log_->node(), log_->name(), package_, as_of));
     for (const auto& [index, item] : deleted) {
       const Versions& versions = items.at(item);
       const auto move = moves.find(index);
@@ -110,7 +107,7 @@ class DeletionFinder {
         if (end) changes.push_back(*end);
       }
     }
-    RETURN_IF_ERROR(DiscountMigrations(log_, package_, rewrites, as_of, &changes));
+    RETURN_IF_ERROR(DiscountMigrations(log_, package_, as_of, &changes));
     std::vector<Version> deletions;
     for (const ItemChange& one : changes) {
       if (one.deleted)

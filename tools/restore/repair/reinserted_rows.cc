@@ -100,6 +100,36 @@ std::map<std::pair<TableName, int64_t>, RowTurnover> FindTurnovers(
   return found;
 }
 
+// For many rows, it is faster to read all versions that the table has in the package.
+Status AddPayloads(history::LogReader* log, const std::string& package, const TableName& table,
+                   const v1::AsOf& as_of, std::vector<RowTurnover>* turnovers) {
+  constexpr size_t kRowsAskedMax = 50;
+  std::map<uint64_t, history::Version*> lacking;
+  for (RowTurnover& one : *turnovers) {
+    for (auto* const rows : {&one.deleted, &one.inserted}) {
+      for (history::Version& row : *rows) {
+        if (row.payload.empty()) lacking[row.index] = &row;
+      }
+    }
+  }
+  const auto take = [&lacking](history::Version row) {
+    if (lacking.contains(row.index)) *lacking.at(row.index) = std::move(row);
+    return Status();
+  };
+  const history::ListQuery query{.package = package,
+                                 .item_prefix = RowPrefix(table),
+                                 .as_of = as_of,
+                                 .versions_max = history::kAllVersions,
+                                 .with_payload = true,
+                                 .deleted = true};
+  if (lacking.size() > kRowsAskedMax) return log->List(query, take);
+  for (const auto& [index, row] : lacking) {
+    ASSIGN_OR_RETURN(const auto found, log->Get(package, row->item, history::AtIndex(index)));
+    if (found) *row = *found;
+  }
+  return {};
+}
+
 // Whether the transaction with this record updates a key. Nothing: it is too large to read here.
 Result<std::optional<bool>> UpdatesKeysAt(history::LogReader* log, uint64_t index) {
   constexpr uint64_t kRecordsRead = 200;
@@ -257,14 +287,15 @@ Result<std::map<std::string, Successor>> FindSuccessors(
   std::map<std::string, uint64_t> deletions;
   std::map<TableName, std::string> keys;
   std::vector<ReinsertedRow> pairs;
-  for (const auto& candidate : FindTurnovers(items)) {
-    const TableName& table = candidate.first.first;
-    ASSIGN_OR_RETURN(const std::string key, reinserted.GeneratedKey(table));
-    if (key.empty() || !keys.try_emplace(table, key).second) continue;
-    ASSIGN_OR_RETURN(const auto rows, ListVersions(log, package, RowPrefix(table), as_of, true));
-    for (const auto& [item, versions] : rows) deletions[item] = versions[0].index;
-    for (const auto& one : FindTurnovers(rows)) {
-      ASSIGN_OR_RETURN(auto found, reinserted.Pair(one.second.deleted, one.second.inserted));
+  for (const auto& [item, versions] : items) deletions[item] = versions[0].index;
+  std::map<TableName, std::vector<RowTurnover>> turnovers;
+  for (auto& [when, rows] : FindTurnovers(items)) turnovers[when.first].push_back(std::move(rows));
+  for (auto& [table, of_table] : turnovers) {
+    ASSIGN_OR_RETURN(keys[table], reinserted.GeneratedKey(table));
+    if (keys[table].empty()) continue;
+    RETURN_IF_ERROR(AddPayloads(log, package, table, as_of, &of_table));
+    for (const RowTurnover& one : of_table) {
+      ASSIGN_OR_RETURN(auto found, reinserted.Pair(one.deleted, one.inserted));
       std::ranges::move(found, std::back_inserter(pairs));
     }
   }

@@ -428,6 +428,11 @@ Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHand
       describe(time_us, deletion.items, needs_target), deletion.whole, deletion.standing, {}};
   for (const auto& [at_us, changes] : unseen)
     found.unseen.push_back(describe(at_us, changes, true));
+  for (const ItemChange& change : deletion.items) {
+    const auto row = items.find(change.item);
+    if (row != items.end() && IsRowItem(row->first) && row->second[0].deleted)
+      found.row_records.insert(row->second[0].index);
+  }
   return std::optional(std::move(found));
 }
 
