@@ -40,7 +40,9 @@ class GoingBackCase(TakeoverCase):
         self.wait_in_log(".pdf.locked")
 
     def wait_in_log(self, name):
-        wait_for(name, lambda: sum(item.endswith(name) for item in self.tebo.agent.tail.update().latest) == FILES)
+        """The log may also have an item for the owner that a file had before `write` changed it."""
+        wait_for(name, lambda: FILES == sum(item.startswith("document/") and item.endswith(name)
+                                            for item in self.tebo.agent.tail.update().latest))
         self.cluster.wait_level()
 
     def incidents(self):

@@ -104,16 +104,16 @@ std::map<std::pair<TableName, int64_t>, RowTurnover> FindTurnovers(
 Status AddPayloads(history::LogReader* log, const std::string& package, const TableName& table,
                    const v1::AsOf& as_of, std::vector<RowTurnover>* turnovers) {
   constexpr size_t kRowsAskedMax = 50;
-  std::map<uint64_t, history::Version*> lacking;
+  std::multimap<uint64_t, history::Version*> lacking;  // a row is inserted, and deleted again
   for (RowTurnover& one : *turnovers) {
     for (auto* const rows : {&one.deleted, &one.inserted}) {
       for (history::Version& row : *rows) {
-        if (row.payload.empty()) lacking[row.index] = &row;
+        if (row.payload.empty()) lacking.emplace(row.index, &row);
       }
     }
   }
-  const auto take = [&lacking](history::Version row) {
-    if (lacking.contains(row.index)) *lacking.at(row.index) = std::move(row);
+  const auto take = [&lacking](const history::Version& row) {
+    for (auto [at, end] = lacking.equal_range(row.index); at != end; ++at) *at->second = row;
     return Status();
   };
   const history::ListQuery query{.package = package,
