@@ -196,12 +196,13 @@ Status RebuildIndexes(const client::LogHandle& handle, postgres::Connection* con
   const std::string name = postgres::QuoteTable(table);
   const std::vector<TableLock> locks = {{"LOCK TABLE " + name, name, /*stops_readers=*/true}};
   TableLocker locker(connection, locks);
-  RETURN_IF_ERROR(locker.Retry(handle.deadline(), NotesTo(handle), [&] {
+  const auto reindex = [&] {
     RETURN_IF_ERROR(connection->Execute("BEGIN"));
     RETURN_IF_ERROR(SetSearchPath(connection));
     RETURN_IF_ERROR(locker.Take(locks));
     return connection->Execute("REINDEX TABLE " + name + "; COMMIT");
-  }));
+  };
+  RETURN_IF_ERROR(locker.Retry(handle.deadline(), NotesTo(handle), reindex));
   handle.audience()->Note(
       Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
   return {};
