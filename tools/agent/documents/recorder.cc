@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/base/cause.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
@@ -13,6 +14,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/files/fetch.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/incidents/takeover_rewind.h"
 
 namespace kembar::documents {
@@ -146,13 +148,20 @@ Status Recorder::LoadMountsAndMissing(const v1::AsOf& as_of) {
   const auto take = [&facts](const LoggedVersion& one) { facts[one.item] = one.payload; };
   RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, kMountsPrefix + source_, take));
   RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, MissingFilesItem(source_), take));
-  missing_ = DecodeMissingState(facts[MissingFilesItem(source_)]);
   mounts_.clear();
   std::istringstream lines(facts[kMountsPrefix + source_]);  // one encoded path on each line
   for (std::string line; std::getline(lines, line);) {
     if (const std::optional<std::string> path = DecodePath(line)) mounts_.insert(*path);
   }
-  return {};
+  missing_ = DecodeMissingState(facts[MissingFilesItem(source_)]);
+  if (!facts[MissingFilesItem(source_)].empty()) return {};
+  // A log without that item says by an open incident that files are hidden.
+  return ReadLog([&](history::LogReader* log) -> Status {
+    ASSIGN_OR_RETURN(const IncidentRegistry incidents, history::ReadIncidents(log, as_of));
+    if (std::ranges::contains(incidents.Open(source_), IncidentKind::kHidden, &Incident::kind))
+      missing_ = MissingState::kHeld;
+    return {};
+  });
 }
 
 Result<bool> Recorder::FollowFill(const files::Tree& tree, bool at_once) {

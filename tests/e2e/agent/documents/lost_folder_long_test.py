@@ -3,6 +3,8 @@
 # Tier: long
 # Subjects: common/incidents
 """A folder of uploads that is restored, or mounted late, is recorded again without a confirmation."""
+import datetime
+import json
 import os
 import pathlib
 import re
@@ -107,6 +109,21 @@ class LostFolderTest(ForeignFilesCase):
             r"a mount hides files .*?; to bring them back: kembarctl ([^;]*);", self.agent.get("/healthz")[1]))
         self.cluster.ctl(*shlex.split(hint[1]))
         self.assert_goes_on()
+
+    def test_a_stored_incident_about_hidden_files_holds_their_deletions(self):
+        self.open_office([])
+        self.agent.terminate()
+        watcher = next(one for one in self.cluster.records() if one["source"].endswith("/incidents"))
+        now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        incident = {"kind": "directory-hidden", "time": now, "last_good_index": watcher["index"],
+                    "last_good_time": now, "lost": 1, "packages": 0, "value": "0", "examples": []}
+        source = watcher["item"].partition("/")[2]
+        self.cluster.ctl("append", "--source", watcher["source"], "--package", "-", "--item", f"incident/7/{source}",
+                         "--file", self.path("incident.json", json.dumps(incident)))
+        os.remove(f"{self.uploads}/{FILES[0]}")
+        self.launch(self.agent, [])
+        wait_for("a verdict", lambda: self.agent.documents("held_deletions") or None in self.sizes(FILES[0]))
+        self.assertEqual(self.sizes(FILES[0]), [len(FILES[0])])
 
 
 if __name__ == "__main__":
