@@ -111,14 +111,21 @@ def wrong_attributes(diary, seen):
                 yield Fault(f"{name}-differs", f"{path} has {value}, not {right[0]}", value=path)
 
 
-def wrong_fill(diary, fill, log):
-    """Only old files of old packages come late. The log has SPSE's work of that time, and nothing of the fill."""
+def leaves_its_package(path, log, since):
+    """Whether the records `since` only move the file, unchanged, from its package to none."""
+    return [(one.package, one.text) for one in since.files[path]] == [
+        (log.package_of_file(path), None), ("-", log.file_at(path))]
+
+
+def wrong_fill(diary, fill, log, has_database):
+    """Only old files of old packages come late. The log has SPSE's work of that time, and nothing of the fill. An
+    agent without a database knows no packages."""
     yield from (Fault("fill-fails", text) for text in fill.said)
     current = set(map(log.package_of_file, fill.recent)) - {"-"}
     for path, changed in fill.pending.items():
         if changed > diary.opened - CURRENT_S or log.package_of_file(path) in current:
             yield Fault("needed-file-late", path)
-        if fill.log.files.get(path):
+        if fill.log.files.get(path) and (has_database or not leaves_its_package(path, log, fill.log)):
             yield Fault("pending-file-recorded", f"{path}: {fill.log.files[path]}")
     for path, digest in fill.written.items():
         if fill.found[path] != digest:
@@ -131,7 +138,7 @@ def each_file(diary, seen):
     if not seen.answer:
         return
     if seen.fill:
-        yield from wrong_fill(diary, seen.fill, seen.log)
+        yield from wrong_fill(diary, seen.fill, seen.log, bool(seen.database))
     promised = math.inf if seen.planned else max(seen.moment, diary.opened)
     moment = max(seen.named_moment, diary.opened) if seen.went_back else promised
     for path in diary.files.keys() | seen.files.keys():

@@ -7,7 +7,7 @@ import unittest
 from catalog import Database, Found
 from diary import Act, Attributes, Cause, Column, Diary, Document, Shape, cells_of
 from exceptions import EXCEPTIONS, excuse_for
-from judge import judge, named_columns
+from judge import judge, wrong_fill, named_columns
 from outcome import Fault, Fill, Hearing, MirrorLog, Outcome, Record, Refusal, Repair, Words
 from planted import PLANTED
 from switched_off import OFF
@@ -75,6 +75,14 @@ class JudgeTest(unittest.TestCase):
                               ["pending-file-recorded"])):
             self.seen.fill = right._replace(**wrong)
             self.expect(*kinds)
+
+    def test_only_without_a_database_may_an_old_file_leave_its_package(self):
+        old = Record(6, "paket/1", "document/a.pdf", "f" * 64)
+        for has_database, text, kinds in ((False, old.text, []), (True, old.text, ["pending-file-recorded"]),
+                                          (False, "e" * 64, ["pending-file-recorded"])):
+            since = MirrorLog([Record(7, old.package, old.item, None), Record(8, "-", old.item, text)])
+            fill = Fill({"a.pdf": -40 * 86_400}, set(), {}, {}, since, [])
+            self.assertEqual([one.kind for one in wrong_fill(self.diary, fill, MirrorLog([old]), has_database)], kinds)
 
     def test_a_transaction_is_whole_or_absent(self):
         self.find(NEW_TITLE, NEW_PRICE)
