@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/history/drills.h"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
+#include <ranges>
+#include <set>
 
 #include "replicator/log/record.h"
 #include "replicator/text/texts.h"
@@ -9,15 +13,33 @@
 namespace kembar::history {
 namespace {
 
-// The index has the hashes, so no SQL crosses the link.
-Result<std::map<std::string, Digest>> HashesOfSchema(LogReader* log, const v1::AsOf& as_of) {
-  std::map<std::string, Digest> hashes;
-  const ListQuery query{.package = kNoPackage, .item_prefix = kSchemaPrefix, .as_of = as_of};
-  RETURN_IF_ERROR(log->List(query, [&hashes](const Version& one) {
-    if (one.item == kPreDataItem || one.item == kPostDataItem) hashes[one.item] = one.sha256;
-    return Status::Ok();
-  }));
-  return hashes;
+// Parts of pg_dump's headers.
+constexpr const char* kNotOfApplication[] = {"; Type: ROLE;",   "; Type: DATABASE;",
+                                             "ACL; Schema: ",   "; Type: COMMENT;",
+                                             "; Type: SCHEMA;", "; Schema: kembar"};
+
+// The application's objects, each with the words of each line of its SQL. The dump of a restored
+// database differs from the original: it may have other roles, rights and settings, and PostgreSQL
+// moves the brackets and casts in expressions.
+using SchemaOutline = std::multiset<std::pair<std::string, std::set<std::string>>>;
+
+Result<SchemaOutline> OutlineOfSchema(LogReader* log, const v1::AsOf& as_of) {
+  SchemaOutline outline;
+  for (const char* item : {kPreDataItem, kPostDataItem}) {
+    ASSIGN_OR_RETURN(const auto dump, log->Get(kNoPackage, item, as_of));
+    if (!dump) continue;
+    std::string object;  // its header, without the owner
+    for (const auto part : std::views::split(dump->payload, '\n')) {
+      const std::string line(std::string_view{part});
+      if (line.starts_with("-- Name: ")) object = line.substr(0, line.find("; Owner: "));
+      const auto is_named = [&object](const char* words) { return object.contains(words); };
+      if (object.empty() || std::ranges::any_of(kNotOfApplication, is_named) || line.empty() ||
+          line.starts_with("--") || line.starts_with("SET ") || line.contains(" OWNER TO "))
+        continue;
+      outline.emplace(object, absl::StrSplit(line, absl::ByAnyChar(" ()[],:;"), absl::SkipEmpty()));
+    }
+  }
+  return outline;
 }
 
 Result<RehearsalNote> ReadLastRehearsal(LogReader* log, const std::string& site,
@@ -32,8 +54,8 @@ Result<RehearsalNote> ReadLastRehearsal(LogReader* log, const std::string& site,
                              : Msg("No rehearsal of SPSE in {} is recorded.", {SiteName(site)})};
   }
   const Drill& last = found->second;
-  ASSIGN_OR_RETURN(const auto rehearsed, HashesOfSchema(log, AtIndex(last.as_of)));
-  ASSIGN_OR_RETURN(const auto present, HashesOfSchema(log, as_of));
+  ASSIGN_OR_RETURN(const auto rehearsed, OutlineOfSchema(log, AtIndex(last.as_of)));
+  ASSIGN_OR_RETURN(const auto present, OutlineOfSchema(log, as_of));
   const bool passed = last.result == DrillResult::kPassed, same = rehearsed == present;
   const std::string where = SiteName(last.site);
   const Msg when = TimestampMsg(last.time_us, /*now_us=*/0);  // always with its date
