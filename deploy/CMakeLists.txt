@@ -71,6 +71,7 @@ kembar_install_service(node kembar-notify)
 kembar_install_service(node kembar-drill)
 kembar_install_service(node kembar-readiness)
 kembar_install_service(node kembar-fill)
+kembar_install_service(node kembar-leave)
 kembar_install_service(node kembar-archive)
 kembar_install_examples(node config/tebo.toml config/jambi.toml config/hub.toml config/hub-access.toml
   config/drill.toml config/archive.toml notify/notify.toml)

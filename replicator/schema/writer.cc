@@ -128,6 +128,7 @@ std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note) {
   if (!note.site.empty()) json["site"] = note.site;
   if (note.site.empty()) json["plain"] = true;
   if (note.until_us) json["until"] = *note.until_us == 0 ? "" : JsonTime(*note.until_us);
+  if (note.retires) json["retires"] = true;
   return DumpWriterJson(json);
 }
 
@@ -136,6 +137,7 @@ TakeoverNote TakeoverNoteIn(std::string_view order) {
   TakeoverNote note{WriterText(json, "site")};
   const Result<int64_t> until_us = ParseTime(WriterText(json, "until"));
   if (json.contains("until")) note.until_us = until_us.ok() ? *until_us : 0;
+  note.retires = json.contains("retires");
   return note;
 }
 

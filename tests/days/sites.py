@@ -6,13 +6,13 @@ import glob
 import os
 import pathlib
 
+from application import DATABASE
 from chaos_faults import FAKETIME
 from cluster import wait_for
 from guide import Reader, install_command
 from hardware import Hardware
 from office import ADDRESSES, DebianPostgres, Mailbox, make_packages
 from pg_releases import CACHE
-from printed import INSTALL, printed
 from roots import POSTGRES, debian_root
 from servers import Network, Terminal
 from spse import FOR_BIDS, install_spse
@@ -93,7 +93,7 @@ def install(folder):
         reader.set_up()
         for server in province.servers.values():
             server.shell(f"mkdir {OFFLINE}; mv /etc/kembar/authority.key {OFFLINE}")
-        prepare = printed(INSTALL, "kembarctl takeover * --set-aside *")
+        prepare = f"kembarctl takeover --dry-run --remember --set-aside {DATABASE}"
         wait_for("Jambi to be ready", lambda: province.servers["jambi"].try_shell(prepare).code == 0, 90, poll_s=2)
         for site, server in province.servers.items():
             server.shut_down()

@@ -138,6 +138,15 @@ class InitCase(ClusterTest):
             guest.boot()
         return self.finish(joining) + self.finish(waiting)
 
+    def replace_at_terminal(self, host, guest, typed):
+        """Returns what `invite` has said to a person who has typed this."""
+        waiting = self.begin(host, "invite", guest.name, "--dir", host.folder, "--code", CODE,
+                             stdin=self.terminal(typed))
+        command = next(line for line in waiting.stdout if "init --join" in line)
+        self.finish(self.begin(guest, *shlex.split(command)[2:], "--code", CODE, *guest.own))
+        guest.boot()
+        return self.finish(waiting)
+
     def pair(self):
         tebo, jambi = self.server("tebo"), self.server("jambi")
         first = self.begin(tebo, "init", "--site", "tebo", "--code", CODE, *tebo.own)

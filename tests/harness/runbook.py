@@ -10,7 +10,7 @@ from printed import guide_page, text_of
 DISASTER, WAY_HOME = 8, 9
 LOST_MIRROR = (11, 2)  # the page and the place of "The mirror is lost", which guide_long_test.py follows
 # The steps that takeover_long_test.py follows.
-TYPED_STEPS = {(DISASTER, 2), (DISASTER, 3), (WAY_HOME, 1), (WAY_HOME, 3), (WAY_HOME, 4), (WAY_HOME, 5), (WAY_HOME, 6)}
+TYPED_STEPS = {(DISASTER, 2), (DISASTER, 3), (WAY_HOME, 1), (WAY_HOME, 3), (WAY_HOME, 4), (WAY_HOME, 5)}
 
 
 def section(language, number, place=1):

@@ -8,7 +8,7 @@ from application import DATABASE, TENDER, UPLOADS, USER, file_sums, row_sums
 from cluster import main, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
-from printed import INSTALL, RUNBOOK, printed
+from printed import INSTALL, printed
 from servers import Terminal
 
 SLOTS = "SELECT count(*) FROM pg_replication_slots"
@@ -60,7 +60,8 @@ class FirstToLastTest(OfficeTest):
         wait_for("Tebo to hold Jambi's tender", lambda: jambi.try_shell(
             f"kembarctl compare postgres --at tebo --dsn dbname={DATABASE}").code == 0, poll_s=1)
 
-        self.agree(tebo, printed(RUNBOOK, "kembarctl source leave"), "leave")
+        tebo.shell("systemctl start kembar-guard")  # as its timer does within a minute
+        self.wait_agent_retired(tebo)
         self.assertEqual((self.sql(tebo, SLOTS), self.sql(jambi, SLOTS)), ("0", "1"))
         sums = self.sums(jambi)
         self.agree(jambi, printed(INSTALL, "kembarctl unprotect"), "unprotect")

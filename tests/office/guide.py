@@ -7,11 +7,11 @@ where it is typed. Section 1 has a table instead, with one command for each kind
 import re
 
 from cluster import wait_for
-from printed import NOTIFY, guide_page, printed, text_of
+from printed import INSTALL, NOTIFY, guide_page, printed, text_of
 from servers import Terminal
 from shown import Screen
 
-TYPED_SECTIONS = (2, 3, 4)
+TYPED_SECTIONS = (2, 4, 5)
 PLACES = {"in tebo:": ["tebo"], "in jambi:": ["jambi"], "at both sites:": ["tebo", "jambi"],
           "di tebo:": ["tebo"], "di jambi:": ["jambi"], "di kedua lokasi:": ["tebo", "jambi"]}
 YES = {"en": "yes\n", "id": "ya\n"}
@@ -91,13 +91,16 @@ class Reader:
         for site in sites:
             self.servers[site].shell(printed(NOTIFY, "install *"))
             enter_address(self.servers[site], printed(NOTIFY, "vi *").split()[1])
-            self.follow(3, only_at=site)
+            self.type(site, printed(INSTALL, "runuser * kembar-notify --test"))
 
-    def follow(self, number, only_at=None):
-        """Types the commands of a section. Each must succeed."""
+    def follow(self, number):
+        """Types the commands of a section."""
         for site, line in commands(number, self.language):
-            if only_at in (None, site):
-                wait_for(f"`{line}` to succeed", lambda: self._succeeds(site, line), 60)
+            self.type(site, line)
+
+    def type(self, site, line):
+        """It must succeed."""
+        wait_for(f"`{line}` to succeed", lambda: self._succeeds(site, line), 60)
 
     def _succeeds(self, site, line):
         """False: it has failed in a way for which the guide says to type it again."""

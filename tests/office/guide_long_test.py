@@ -14,7 +14,7 @@ from zoneinfo import ZoneInfo
 
 from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import Awaited, main, say, wait_for
-from guide import Reader
+from guide import YES, Reader, install_command
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, PAGES, RUNBOOK, printed
 from roots import POSTGRES
@@ -63,6 +63,26 @@ class GuideTest(OfficeTest):
     def test_indonesian(self):
         self.read_the_guide("id")
 
+    def test_the_usual_ways_are_short(self):
+        """Commands that only read are not counted. The invented SPSE needs none to start or stop, so 2 are added."""
+        def count(lines):
+            return sum(not re.search("status|--dry-run", line) for line in lines) + 2
+
+        self.install("en", drill=False)
+        self.prepare_jambi()
+        for pattern in ("kembarctl page set --office *", "kembarctl account add *"):
+            self.type("tebo", printed(INSTALL, pattern))
+        self.assertLessEqual(count([*self.reader.typed["tebo"], *self.reader.typed["jambi"], *self.typed]), 12)
+        self.wait_tebo_safe()
+        self.safe_sums = sums_of(self.tebo)
+        self.take_over()  # with one answer
+
+        self.typed = []
+        self.go_home()
+        self.assertLessEqual(count(self.typed), 8, self.typed)
+        self.assertEqual(sums_of(self.tebo), self.safe_sums)
+        self.wait_tebo_safe()
+
     def test_five_bids_behind_a_cut_line(self):
         self.install("en")
         self.wait_tebo_safe()
@@ -85,7 +105,7 @@ class GuideTest(OfficeTest):
         self.wait_tebo_safe()
         self.follow(WAY_HOME, 3)
         self.follow(WAY_HOME, 4, "tebo")
-        self.follow(WAY_HOME, 6, "leave")
+        self.wait_agent_retired(self.jambi)
         self.wait_tebo_safe()
         self.assertEqual(sums_of(self.tebo), sums_of(self.jambi))
         self.assert_late(late)
@@ -104,11 +124,15 @@ class GuideTest(OfficeTest):
         for tender in tenders:
             self.assertIn(f"{tender.code} {tender.title}", stated.partition("too late")[2])
 
-    def install(self, language):
+    def install(self, language, drill=True):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
         for server in self.servers.values():
             server.shell("ln -sf /usr/share/zoneinfo/Asia/Jakarta /etc/localtime")
-        self.language, self.screen = language, self.follow_the_guide(language).screen
+        self.reader = self.follow_the_guide(language, drill)
+        self.language, self.screen, self.typed = language, self.reader.screen, []
+        for server in self.servers.values():
+            server.shell("mkdir /DISK")
+        self.reader.follow(5)
 
     def read_the_guide(self, language):
         self.install(language)
@@ -122,6 +146,7 @@ class GuideTest(OfficeTest):
                 self.assertFalse(differences := self.screen.differences(number), "\n".join(differences))
 
     def type(self, site, line, *answers, code=0):
+        self.typed.append(line)
         terminal = self.type_in(self.language, site, line)
         for answer in answers:
             terminal.answer(r"(Type|Ketik|Enter) .*: $", answer + "\n")
@@ -176,8 +201,8 @@ class GuideTest(OfficeTest):
         self.jambi.shell(f"pg_dropcluster --stop {POSTGRES} main; pg_createcluster --start {POSTGRES} main")
         self.jambi.shell(f"rm -r /home/file; userdel --remove {USER}")
         self.install_spse(self.jambi)
-        self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"), code=1)
-        self.type("jambi", printed(INSTALL, "kembarctl takeover * --set-aside *"))
+        self.type("jambi", printed(INSTALL, "kembarctl takeover --rehearse"), "set-aside", YES[self.language].strip())
+        self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"))
 
     def give_the_page(self):
         for pattern in ("kembarctl page set --office *", "kembarctl account add *", "kembarctl account remove *",
@@ -187,9 +212,8 @@ class GuideTest(OfficeTest):
     def week_month_year(self):
         for pattern in ("kembarctl drill list", "kembarctl space"):
             self.type("tebo", printed(INSTALL, pattern))
-        self.jambi.shell("mkdir /DISK; mv /etc/kembar/authority.key /DISK")
         self.type("jambi", printed(INSTALL, "kembar-certificates renew *"))
-        self.type("jambi", printed(INSTALL, "kembarctl takeover --rehearse"), {"en": "yes", "id": "ya"}[self.language])
+        self.type("jambi", printed(INSTALL, "kembarctl takeover --rehearse"), YES[self.language].strip())
         self.type("tebo", printed(INSTALL, "kembarctl incident expect *"))
         self.tebo.shell("kembarctl incident expect --for 0")
         for pattern in ("systemctl stop kembar-agent", "runuser * psql *ALTER PUBLICATION *"):
@@ -255,10 +279,10 @@ class GuideTest(OfficeTest):
         self.assertRegex(self.type(site, line), "Safe|Aman")
         self.prepare_the_copy()
 
-    def follow(self, section, step, *answers):
+    def follow(self, section, step, *answers, code=0):
         for number, site, line in commands(self.language, section):
             if number == step:
-                self.type(site, line, *answers)
+                self.type(site, line, *answers, code=code)
 
     def take_over(self):
         self.tebo.power_off()
@@ -269,18 +293,20 @@ class GuideTest(OfficeTest):
 
     def go_home(self):
         self.replace_tebo(DebianPostgres())
+        self.typed.append(install_command(self.systems["tebo"]))
         self.install_spse(self.tebo)
-        for line, shown in self.join_tebo(self.language).items():
+        for line, shown in self.join_tebo(self.language, mail=True).items():
+            self.typed.append(line)
             self.screen.note(line, shown)
-        Reader(self.servers, self.application, self.language).add_receivers("tebo")
+        self.assertNotIn("distrust", self.jambi.shell("kembarctl access"))
+        self.tebo.shell("mkdir /DISK")
+        self.type("tebo", printed(INSTALL, "mv * /DISK"))
         self.wait_tebo_safe()
         self.repeat(9, "tebo", printed(RUNBOOK, "kembarctl status"))
-        self.type("tebo", printed(INSTALL, "kembarctl takeover * --set-aside *"))
-        self.follow(WAY_HOME, 3)
-        self.tebo.shell("sed -i '/^set_aside/d' /etc/kembar/takeover.toml")  # so that it asks
+        self.follow(WAY_HOME, 3, code=1)
         self.follow(WAY_HOME, 4, "set-aside", "tebo")
         self.follow(WAY_HOME, 5, PASSWORD, PASSWORD)
-        self.follow(WAY_HOME, 6, "leave")
+        self.wait_agent_retired(self.jambi)
 
     def accept_a_gap(self):
         self.tebo.shell(f"rm {BID}")

@@ -25,7 +25,7 @@ import unittest
 
 from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_sums
 from cluster import BIN, SOURCE, Awaited, die_with_parent, run, wait_for
-from guide import Reader, install_command
+from guide import Reader, install_command, receivers_of
 from printed import INSTALL, printed
 from roots import POSTGRES, debian_root
 from runbook import WAY_HOME, commands
@@ -130,11 +130,12 @@ class OfficeTest(unittest.TestCase):
     def type_in(self, language, site, line):
         return Terminal(self.servers[site], f"stty cols 80; KEMBAR_LANG={language} {line}")
 
-    def join_tebo(self, language):
-        return self.join_new_server(language, commands(language, WAY_HOME))
+    def join_tebo(self, language, mail=False):
+        return self.join_new_server(language, commands(language, WAY_HOME), mail)
 
-    def join_new_server(self, language, steps):
-        """The first of these steps of the runbook. Returns what each command has shown."""
+    def join_new_server(self, language, steps, mail=False):
+        """The first of these steps of the runbook. Returns what each command has shown. With `mail`, it names the
+        receivers of alarms."""
         invite, join = [(site, line) for step, site, line in steps if step == 1]
         inviting = self.type_in(language, *invite)
         inviting.expect(re.escape(join[1]))
@@ -142,12 +143,20 @@ class OfficeTest(unittest.TestCase):
         joining = self.type_in(language, *join)
         joining.answer(r"\(HOST:PORT\).*\]: ", "\n")
         joining.answer(r"(Code|Kode).*: ", code + "\n")
-        shown = {join[1]: joining.finish(), invite[1]: inviting.finish()}
+        shown = {join[1]: joining.finish(answers=receivers_of(join[0]) if mail else None),
+                 invite[1]: inviting.finish(answers={r"(Type|Ketik) distrust .*: ": "distrust"})}
         print(*shown.values(), flush=True)
         primary = self.servers[invite[0]]
         wait_for("the new server to catch up", lambda: self.status(primary)["state"] == "protected", 90, poll_s=1)
         self.step(f"a new server has joined in {join[0]}")
         return shown
+
+    def wait_agent_retired(self, server):
+        """After a planned takeover, without a command on the old server."""
+        wait_for(f"{server.name} to retire its agent",
+                 lambda: server.try_shell("test -e /etc/kembar/agent.toml").code != 0, 180, poll_s=2)
+        self.assertEqual(server.shell("psql -XAtc 'SELECT count(*) FROM pg_replication_slots'", "postgres"), "0\n")
+        self.assertEqual(server.try_shell("systemctl is-enabled kembar-agent").out, "disabled\n")
 
     def open_office(self, postgres, systems):
         """`systems` names the system of each site, as the guide's table does."""
@@ -187,8 +196,8 @@ class OfficeTest(unittest.TestCase):
         for site, mailbox in self.mailboxes.items():
             self.assertIn(f"piket@{site}.example", [message["to"] for message in mailbox.messages()])
 
-    def follow_the_guide(self, language="en"):
-        """From the packages to a restore drill. Returns the reader."""
+    def follow_the_guide(self, language="en", drill=True):
+        """From the packages to the first status, with a restore drill before it. Returns the reader."""
         rights = self.rights_of_uploads()
         reader = Reader(self.servers, self.application, language)
         reader.install(self.systems, for_drills=True)
@@ -200,12 +209,10 @@ class OfficeTest(unittest.TestCase):
                          r"(?s)Initial sync: 100 %.*initial sync is finished|Sinkronisasi awal: 100 %.*awal selesai")
         self.assertEqual(self.tebo.shell("stat -c '%U %G %a' /etc/kembar/notify.toml"), "root kembar 640\n")
         self.assert_test_mails()
-        for mailbox in self.mailboxes.values():
-            mailbox.empty()
-        reader.follow(3)
-        self.assert_test_mails()
+        if drill:
+            reader.type("jambi", printed(INSTALL, "kembarctl drill run"))
         reader.follow(4)
-        self.assertLessEqual(sum(len(set(lines)) for lines in reader.typed.values()), 8, reader.typed)
+        self.assertLessEqual(sum(len(set(lines)) for lines in reader.typed.values()), 6, reader.typed)
         self.step("the guide is at its end")
         self.assertEqual(self.rights_of_uploads(), rights)
         self.assertEqual(len(self.tebo.shell("ls /var/run/postgresql/.s.PGSQL.????").split()), 1, "a second PostgreSQL")

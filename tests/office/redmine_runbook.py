@@ -19,8 +19,8 @@ class RedmineRunbookTest(RedmineTest):
 
     def type(self, site, line, code=0):
         terminal = self.type_in("en", site, line)
-        if asked := re.search(r"takeover --to (\w+)|source (leave)", line):
-            terminal.answer(rf"Type {asked[asked.lastindex]} .*: ", asked[asked.lastindex] + "\n")
+        if asked := re.search(r"takeover --to (\w+)", line):
+            terminal.answer(rf"Type {asked[1]} .*: ", asked[1] + "\n")
         shown = terminal.finish(code)
         say(f"{site}# {line}\n{shown}")
         return shown

@@ -53,7 +53,7 @@ class RedmineTakeoverTest(RedmineRunbookTest):
         self.take_over(WAY_HOME, 4)
         self.start_redmine(self.tebo)
         self.assertEqual(self.tebo.shell(f"cd /srv/disk2; find {ARCHIVE} -type f | sort"), archived)
-        self.follow(WAY_HOME, 6)
+        self.wait_agent_retired(self.jambi)
         self.step("the office is at home")
 
         self.check_both_are_healthy()

@@ -72,14 +72,13 @@ class TakeoverTest(OfficeTest):
         self.tebo.shell(f"useradd --create-home {USER}")
         self.join_tebo(language)
         Reader(self.servers, self.application).add_receivers("tebo")  # the notifier, as the runbook says
-        if warm:  # Jambi has the uploads at another path than the one that SPSE uses in Tebo
-            refused = self.tebo.try_shell(printed(RUNBOOK, "kembarctl takeover --dry-run"))
-            self.assertEqual((refused.code, WARM_DIR in refused.out), (1, True), str(refused))
-            self.tebo.shell(printed(RUNBOOK, "kembarctl takeover --dry-run --remember --dir *"))
-        self.follow(WAY_HOME, 3)
+        # The warm standby was at another path than the one that SPSE uses in Tebo.
+        self.follow(WAY_HOME, 3, code=int(warm))
+        self.assertEqual(WARM_DIR in self.shown[WAY_HOME, 3], warm)
         self.store_bid(self.jambi, folder, "terakhir")  # the takeover must wait for it
         sums = self.sums(self.jambi, folder)
-        self.follow(WAY_HOME, 4, 5, 6)
+        self.follow(WAY_HOME, 4, 5, folder=UPLOADS if warm else None)
+        self.wait_agent_retired(self.jambi)
         self.assertEqual(self.sums(self.tebo, UPLOADS), sums)
         self.store_bid(self.tebo, UPLOADS, "di rumah")
         self.wait_equal_at_jambi(self.tebo, UPLOADS)
@@ -136,20 +135,21 @@ class TakeoverTest(OfficeTest):
         self.jambi.write("/etc/kembar/agent.toml", steps["toml"])
         self.jambi.shell(steps["sh"])
 
-    def follow(self, number, *steps):
+    def follow(self, number, *steps, code=0, folder=None):
+        """`folder`: the takeover asks for the folder of the uploads, and gets this one."""
         for step, site, line in commands(self.language, number):
             if step not in steps:
                 continue
             terminal = self.type_in(self.language, site, line)
             if "takeover --to" in line:
+                if folder:
+                    terminal.answer(r"(full path|path lengkap) .*: ", folder + "\n")
                 terminal.answer(rf"(Type|Ketik) {site} .*: ", site + "\n")
-            if "source leave" in line:
-                terminal.answer(r"(Type|Ketik) leave .*: ", "leave\n")
             if "password" in line:
                 self.assertIn(line, self.shown[number, step - 1])
                 for question in ("Enter new password.*: ", "Enter it again: "):
                     terminal.answer(question, PASSWORD + "\n")
-            shown = self.shown[number, step] = terminal.finish()
+            shown = self.shown[number, step] = terminal.finish(code)
             print(f"{site}# {line}\n{shown}", flush=True)
             if "takeover" in line:
                 self.check_words(shown)

@@ -33,6 +33,8 @@ class Audience {
   virtual void Step(const Msg& line) = 0;
   // Whether the person types `word`, in upper or lower case, or has agreed in advance.
   virtual bool Agrees(const Msg& question, const std::string& word) = 0;
+  // The line that the person types. Empty: none.
+  virtual std::string Prompt(const Msg& question) = 0;
   // Whether a question would reach a person at a terminal.
   virtual bool CanAsk() const { return false; }
 

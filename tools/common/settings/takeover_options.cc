@@ -38,6 +38,12 @@ std::span<const TakeoverOption> TakeoverOptionTable() {
        MsgPattern("A database or folder here that nobody needs; it is kept aside"), "set_aside",
        "`--set-aside`: an existing database or folder that the takeover may rename without asking; "
        "empty: only an empty database, or an old copy of the office's"},
+      // Only the answer to a question sets it.
+      {"--set-aside",
+       &O::set_aside_dir,
+       {},
+       "set_aside_dir",
+       "an uploads folder whose files the takeover may move aside, whoever they belong to"},
       {"--extension", &O::extensions,
        MsgPattern("An extension that a superuser may create; may be repeated"), "extensions",
        "`--extension`: the extensions that the takeover may create as a superuser"},

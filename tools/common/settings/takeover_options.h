@@ -23,6 +23,7 @@ struct TakeoverOptions {
   std::string as_of = {}, reason = {};
   std::string wait_for = {};                 // "open", "all", or empty
   std::string set_aside = {};                // a place of this server that nobody needs
+  std::string set_aside_dir = {};            // a person has said that nobody needs its files
   std::vector<std::string> extensions = {};  // a superuser may create these
   bool dry_run = false, rehearse = false, due = false, remember = false, no_start = false;
   bool trust_schema = false, accept_loss = false, emergency = false, fill = false;
@@ -30,6 +31,7 @@ struct TakeoverOptions {
   std::string here = {};    // the node of this server; empty: not known
   TlsFiles tls = {};        // of this program
   bool one_screen = false;  // the answer is printed on the screen that shows the plan
+  bool for_program = false;  // the answer is JSON
 };
 
 struct TakeoverOption {
@@ -37,7 +39,7 @@ struct TakeoverOption {
   std::variant<bool TakeoverOptions::*, std::string TakeoverOptions::*,
                std::vector<std::string> TakeoverOptions::*>
       value;
-  MsgPattern about = {};      // empty: other commands have it too, and it is declared with them
+  MsgPattern about = {};      // empty: it is declared with other commands, or not typed
   std::string_view key = {};  // in takeover.toml; empty: it is not remembered
   std::string_view key_help = {};
   const char* excludes = nullptr;

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "node/service/config_file.h"
+#include "node/service/host.h"
 #include "node/service/listener.h"
 #include "replicator/base/config_text.h"
 #include "tools/common/settings/site_edits.h"
@@ -20,6 +21,8 @@
 #include "tools/office/site/running_site.h"
 #include "tools/office/site/shared_trust.h"
 #include "tools/office/site/site_identity.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/takeover/leave.h"
 
 namespace kembar::ctl {
 namespace {
@@ -174,15 +177,43 @@ void ReportNewcomer(const client::LogHandle& own, const v1::StatusResponse& here
   }
 }
 
+// True: the CA is distrusted. During a planned move, the old server's agent needs its keys until
+// the takeover has ended.
+Result<bool> OfferToDistrust(const Context& context, const client::LogHandle& own,
+                             const std::string& dir, const Invitation& settled,
+                             const std::string& key_id) {
+  if (!context.terminal.CanAsk() || context.globals.output == "json") return false;
+  for (const std::string& log : settled.logs) {
+    ASSIGN_OR_RETURN(const bool reports, office::HasAgentElsewhere(own.OfLog(log), dir));
+    if (reports) return false;
+  }
+  Note(Msg("The keys of the old server and of its people still work here (CA {}).", {key_id}));
+  const Result<std::string> typed = context.terminal.Ask(
+      Msg("Type {} to lock them out, or Enter to skip", {"distrust"}), "", std::chrono::minutes(1));
+  if (!typed.ok() || *typed != "distrust") return false;  // silence skips, too
+  const Program distrust{
+      .argv = {InstalledProgram("kembar-certificates"), "distrust", key_id, "--yes"},
+      .directory = dir};
+  ASSIGN_OR_RETURN(const std::string said, office::OutputOf(distrust));
+  NoteText(said);
+  return true;
+}
+
 // `before` has the files as they were before `other` joined.
 void ReportOldAccess(const std::string& dir, const office::SiteFiles& before, const v1::Site& other,
-                     bool is_new_server) {
+                     bool is_new_server,
+                     const std::function<Result<bool>(std::string)>& offer = {}) {
   Note(office::RevocationsLeftOut(other.authority()));
   const auto peer = before.peers.find(other.name());
   if (peer == before.peers.end()) return;
   const std::string& institution = peer->second.institution;
+  const auto is_ended = [&](const std::string& key_id) {
+    const Result<bool> ended = is_new_server ? offer(key_id) : Result<bool>(false);
+    if (!ended.ok()) PrintError(ended.status());  // the server has joined, and the advice follows
+    return ended.ok() && *ended;
+  };
   for (const Msg& line :
-       office::AdviceAfterReplacement(dir, other.name(), other.authority(), institution))
+       office::AdviceAfterReplacement(dir, other.name(), other.authority(), institution, is_ended))
     Note(line);
   const auto is_kept = [&other](const std::string& ca) {
     return HaveSameKey(ca, other.authority());
@@ -289,12 +320,11 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   const Status entered = EnterNewcomer(own, settled, other, office_leads);
   RETURN_IF_ERROR(by_hand.empty() ? entered : entered.WithHint(by_hand + "; " + entered.advice()));
   ReportNewcomer(own, here, settled, other);
-  ReportOldAccess(options.dir, site, other, is_new_server);
-  if (replacement.failed_over()) {
-    Note(Msg("Next, at the new server: sudo kembarctl takeover --to {}", {other.name()}));
-    return Answer();
-  }
-  Note(Msg("Next: {}", {"kembarctl --log " + settled.logs.front() + " status"}));
+  ReportOldAccess(options.dir, site, other, is_new_server,
+                  std::bind_front(OfferToDistrust, std::cref(*context), own, options.dir, settled));
+  Note(replacement.failed_over()
+           ? Msg("Next, at the new server: sudo kembarctl takeover --to {}", {other.name()})
+           : Msg("Next: {}", {"kembarctl --log " + settled.logs.front() + " status"}));
   return Answer();
 }
 

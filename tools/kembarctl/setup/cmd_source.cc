@@ -15,6 +15,7 @@ namespace {
 struct SourceMoveOptions {
   std::string source, host;
   std::string config_dir = common::kConfigDir;
+  bool due = false;
 };
 
 // Also says who records the source, and which agents wait for it.
@@ -121,11 +122,15 @@ struct SourcesLeft {
   }
 };
 
-Result<SourcesLeft> RunSourceLeave(Context* context, const SourceMoveOptions& options) {
+Result<Answer> RunSourceLeave(Context* context, const SourceMoveOptions& options) {
+  if (options.due) {
+    ASSIGN_OR_RETURN(const bool is_due, office::IsLeaveDue(context->handle, options.config_dir));
+    if (!is_due) return Answer();
+  }
   ASSIGN_OR_RETURN(
       const office::LeaveResult left,
       office::LeaveSources(context->handle, options.config_dir, context->globals.here));
-  return SourcesLeft{left, context->handle};
+  return AnswerOf(SourcesLeft{left, context->handle});
 }
 
 }  // namespace
@@ -142,6 +147,7 @@ void AddSourceMoveCommands(CommandLine* line) {
   line->Add("source leave", Msg("Switch off the agent of a server that SPSE has left"),
             RunSourceLeave, o)
       .Option("--config-dir", &o->config_dir, Msg("Where the configuration is stored"))
+      .Option("--due", &o->due, Msg("For the service: only if a planned takeover has ordered it"))
       .Footer(Msg("Stops the agent, drops its replication slot, and renames agent.toml. It refuses "
                   "unless another agent records the sources."));
   line->Add("source resume", Msg("Take back a move, or the stop of a takeover that is given up"),

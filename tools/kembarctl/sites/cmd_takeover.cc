@@ -35,6 +35,7 @@ Result<TakeoverReport> RunTakeover(Context* context, const common::TakeoverOptio
   options.here = context->globals.here;
   options.tls = context->globals.tls;
   options.one_screen = OutputsShareScreen();
+  options.for_program = context->globals.output == "json";
   if (!options.wait_for.empty() && options.wait_for != "open" && options.wait_for != "all")
     return WrongUsage(Msg("--wait-for must be open or all"),
                       Msg::Plain("kembarctl takeover --help"));

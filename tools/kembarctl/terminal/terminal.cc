@@ -111,7 +111,10 @@ void Terminal::Step(const Msg& line) {
 }
 
 bool Terminal::Agrees(const Msg& question, const std::string& word) {
-  if (yes_) return true;
+  return yes_ || absl::EqualsIgnoreCase(Prompt(question), word);
+}
+
+std::string Terminal::Prompt(const Msg& question) {
   std::fflush(stdout);
   EndOpenLine();
   std::fprintf(stderr, "%s ", WrapText(Say(question), ColumnsOf(STDERR_FILENO)).c_str());
@@ -120,7 +123,7 @@ bool Terminal::Agrees(const Msg& question, const std::string& word) {
   // Only a person at the terminal has ended the line of the question.
   const bool echoed = std::cin.good() && isatty(STDIN_FILENO) != 0;
   if (!echoed && ColumnsOf(STDERR_FILENO) != 0) std::fputc('\n', stderr);
-  return absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(typed), word);
+  return std::string(absl::StripAsciiWhitespace(typed));
 }
 
 bool Terminal::CanAsk() const { return !yes_ && ::isatty(STDIN_FILENO) == 1; }

@@ -37,6 +37,7 @@ class Terminal final : public client::Audience {
   void Update(const Msg& line) override;
   void Step(const Msg& line) override;
   bool Agrees(const Msg& question, const std::string& word) override;
+  std::string Prompt(const Msg& question) override;
   bool CanAsk() const override;
 
   // Returns what he types, or else `proposal`. With `yes`, returns that at once. kCancelled: nobody

@@ -247,6 +247,14 @@ class RehearsalRun {
   std::vector<Msg> password_tasks_;
 };
 
+// An answer may have settled what the last dry run warns of at both sites.
+void RenewReadiness(const client::LogHandle& handle, common::TakeoverOptions options) {
+  options.rehearse = options.remember = false;
+  options.dry_run = options.due = true;
+  if (const Result<Readiness> found = CheckReadiness(handle, options); !found.ok())
+    handle.audience()->Warn(found.status());
+}
+
 }  // namespace
 
 Result<RehearsalOutcome> Rehearse(const client::LogHandle& handle,
@@ -256,13 +264,15 @@ Result<RehearsalOutcome> Rehearse(const client::LogHandle& handle,
       options.due &&
       !std::filesystem::exists(options.config_dir + "/" + common::kTakeoverFile, error))
     return RehearsalOutcome{};
-  ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(handle, options));
+  ASSIGN_OR_RETURN(TakeoverSetting setting, CompleteOptions(handle, options));
   ::umask(022);  // as in a takeover
   ASSIGN_OR_RETURN(const Fd lock, LockRehearsal(setting.options.config_dir));
   // With the lock held, any state that is left is that of a rehearsal that no longer runs.
   RETURN_IF_ERROR(RehearsalRun::EndAndReport(setting, /*killed=*/true));
-  ASSIGN_OR_RETURN(RehearsalPlan plan, PlanRehearsal(setting));
+  const std::string unasked = common::TakeoverCommand(setting.options);
+  ASSIGN_OR_RETURN(RehearsalPlan plan, PlanRehearsal(&setting));
   if (options.remember) RETURN_IF_ERROR(RememberOptions(setting));
+  if (common::TakeoverCommand(setting.options) != unasked) RenewReadiness(handle, options);
   return RehearsalRun(setting, std::move(plan)).Run(ask);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // rehearsal.h — lets people start SPSE on restored data, while production keeps running
-// (docs/internals/recovery.md). Its result is the only record that it appends.
+// (docs/internals/recovery.md). It appends only its result, and whether this site is ready.
 //
 //   rehearsal_plan.*   the places, the refusals, and the tasks for people
 //   rehearsal_state.*  what it has changed, and its lock

@@ -15,6 +15,7 @@
 #include "tools/office/rebuild/database_builder.h"
 #include "tools/office/takeover/journal.h"
 #include "tools/office/takeover/login.h"
+#include "tools/office/takeover/readiness.h"
 #include "tools/restore/plan/incidents.h"
 
 namespace kembar::office {
@@ -143,7 +144,8 @@ Msg PointingTask(const std::string& from, const std::string& to) {
 
 }  // namespace
 
-Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
+Result<RehearsalPlan> PlanRehearsal(TakeoverSetting* asked) {
+  const TakeoverSetting& setting = *asked;
   // The preflight would ask the writers of these sources, which appends to the log.
   if (!setting.local.sources.empty()) return RefuseOwnServer();
   const client::LogHandle& handle = setting.handle;
@@ -153,6 +155,7 @@ Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
   RehearsalPlan plan;
   ASSIGN_OR_RETURN(plan.preflight, RunPreflight(setting, std::move(restored), /*resumed=*/false));
   RETURN_IF_ERROR(CheckServerIsFree(setting, plan.preflight));
+  if (!setting.options.for_program) RETURN_IF_ERROR(AskAboutPlaces(asked, &plan.preflight));
   RETURN_IF_ERROR(AvoidWarmStandbys(setting, &plan));
   if (plan.preflight.server) {  // the builder would drop it
     const std::string work = WorkName(handle.log());

@@ -17,8 +17,8 @@ struct RehearsalPlan {
   std::string warm_database = {}, warm_dir = {};
   restore::Losses losses = {};
 };
-// Changes nothing, and shows its warnings.
-Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting);
+// Shows its warnings, and changes nothing but what AskAboutPlaces does.
+Result<RehearsalPlan> PlanRehearsal(TakeoverSetting* asked);
 
 // What people do when the data is ready.
 Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,

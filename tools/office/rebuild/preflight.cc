@@ -301,7 +301,7 @@ Result<DirectoryFacts> PreflightDirectory(history::LogReader* log, const Takeove
   facts.other_files = state->other.size();
   // The files that nobody claims are set aside, if this site has chosen the folder before.
   const bool chosen = resumed || facts.dir == local.dir || facts.dir == local.warm_dir ||
-                      facts.dir == local.former_dir;
+                      facts.dir == local.former_dir || facts.dir == setting.options.set_aside_dir;
   // So are the hidden files that SPSE's installer has put at the office's path.
   const bool fresh = IsSameFolder(facts.dir, facts.office_dir) && AreAllHidden(state->other);
   if (!state->other.empty())
@@ -435,6 +435,8 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given,
   ASSIGN_OR_RETURN(setting.config, common::ReadTakeoverConfig(o.config_dir));
   const client::LogHandle handle =
       given.options().log.empty() ? given.OfLog(setting.config.options.log) : given;
+  // A takeover makes those records readable, and then plans again.
+  if (!o.rehearse) handle.OmitUncommittedNote();
   common::AddRemembered(setting.config.options, &o);
   if (!o.dir.empty()) o.dir = absolute(o.dir);
   if (!o.database.empty() && !mapping::IsPlainSqlName(o.database)) {

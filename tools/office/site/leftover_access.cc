@@ -102,13 +102,17 @@ std::map<std::string, bool> ReachedByNode(const Result<SiteAccess>& site,
 
 // `institutions` has "" if one of them is not known.
 std::vector<Msg> AdviceOnUnusedCas(const SiteAccess& site, const std::vector<MemberSite>& members,
-                                   const std::set<std::string>& institutions) {
+                                   const std::set<std::string>& institutions,
+                                   const OfferCa& offer = {}) {
   std::vector<Msg> lines;
   std::set<std::string> commands;
   for (const CaUse& use : UsesOfCas(site.cas, members)) {
     const Status used = CheckCaIsUsed(use);
     if (used.ok() || !(institutions.contains(use.ca.institution) || institutions.contains("")))
       continue;
+    // An institution without a member loses its rights too, so that is left to the command.
+    const bool stays = std::ranges::contains(members, use.ca.institution, &MemberSite::institution);
+    if (offer && stays && !use.distrust_command.empty() && offer(use.ca.key_id)) continue;
     lines.push_back(Msg("Warning: {}.", {used.what()}));
     if (use.distrust_command.empty()) {
       lines.push_back(Msg("hint: {}", {used.advice()}));
@@ -181,7 +185,8 @@ std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string&
 
 std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::string& name,
                                         const std::string& ca_bundle,
-                                        const std::string& former_institution) {
+                                        const std::string& former_institution,
+                                        const OfferCa& offer) {
   const Result<SiteAccess> site = ReadSiteAccess(dir);
   if (!site.ok()) return {AdviceToReviewAccess()};
   std::vector<MemberSite> members = FindMemberSites(*site).sites;
@@ -193,7 +198,7 @@ std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::strin
       joined->key_ids.insert(ca.key_id);
     }
   }
-  return AdviceOnUnusedCas(*site, members, {joined->institution, former_institution});
+  return AdviceOnUnusedCas(*site, members, {joined->institution, former_institution}, offer);
 }
 
 std::vector<Msg> AdviceAfterRemoval(const std::string& dir, const std::string& log,

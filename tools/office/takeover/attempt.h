@@ -65,7 +65,6 @@ class TakeoverAttempt {
   Status ChooseRecoveryPoint();
   Status Agree();
   Status RefuseStaleRecoveryPoint() const;
-  Status OfferToSetAside();
   Status ChooseBlockedSources();
   Status ChooseWhatToWaitFor();
   Status DraftJournal();
@@ -74,6 +73,7 @@ class TakeoverAttempt {
   Msg DoubtsText() const;
   bool IsOwnServer() const;  // SPSE has run here until now
   Msg CautionsText() const;
+  Msg OfferToRetireOldAgent();
   bool WasAgreed();
   Status BeginLogSums();
 

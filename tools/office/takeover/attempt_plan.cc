@@ -11,6 +11,7 @@
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/old_files.h"
 #include "tools/office/takeover/preview_text.h"
+#include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/remote_account.h"
@@ -161,25 +162,6 @@ Status TakeoverAttempt::RefuseStaleRecoveryPoint() const {
           {common::TakeoverCommand(preflight_.facts.real, "--as-of")})};
 }
 
-// Only a person can know that nobody needs a database, so --yes does not agree to this.
-Status TakeoverAttempt::OfferToSetAside() {
-  const std::optional<DatabaseFacts>& database = preflight_.facts.database;
-  client::Audience* const audience = handle_.audience();
-  if (!database || database->occupant != common::Occupant::kForeign || !database->can_set_aside ||
-      !audience->CanAsk())
-    return {};
-  audience->Note(
-      Msg("The database {} exists, and is not that of this office. After a new install of SPSE, "
-          "nobody needs it.",
-          {database->name}));
-  if (!audience->Agrees(Msg("Type {} to keep it under another name:", {"set-aside"}), "set-aside"))
-    return {};
-  command_->setting.options.set_aside = setting_.options.set_aside = database->name;
-  ASSIGN_OR_RETURN(preflight_,
-                   RunPreflight(setting_, std::exchange(preflight_.plan, {}), /*resumed=*/false));
-  return {};
-}
-
 // The plan names a source that this server shows to be blocked, so its question covers that one.
 // Of any other source, only a person can know that it will not come back. --yes does not say so.
 Status TakeoverAttempt::ChooseBlockedSources() {
@@ -322,6 +304,14 @@ Msg TakeoverAttempt::CautionsText() const {
   return stop + text + DoubtsText() + choices_;
 }
 
+// A script retires the old agent itself. The question of the takeover covers the returned line.
+Msg TakeoverAttempt::OfferToRetireOldAgent() {
+  journal_.retires = handle_.audience()->CanAsk() && !options().for_program && !IsOwnServer() &&
+                     phase() < TakeoverPhase::kMoved && !journal_.StatesRecoveryPoint();
+  if (!journal_.retires) return {};
+  return Msg("Afterwards the old server looks for late bids, and disables its agent.") + "\n";
+}
+
 // Whether the consent from before the wait for the files still holds: it must cover each loss that
 // is more than a note. It is used only once.
 bool TakeoverAttempt::WasAgreed() {
@@ -348,7 +338,8 @@ Status TakeoverAttempt::Agree() {
   const bool resumed = phase() != TakeoverPhase::kUnbegun;
   if (!resumed) {
     RETURN_IF_ERROR(RefuseStaleRecoveryPoint());
-    RETURN_IF_ERROR(OfferToSetAside());
+    RETURN_IF_ERROR(AskAboutPlaces(&setting_, &preflight_));
+    command_->setting = setting_;
     RETURN_IF_ERROR(ChooseBlockedSources());
     RETURN_IF_ERROR(ChooseWhatToWaitFor());
     RETURN_IF_ERROR(DraftJournal());
@@ -387,8 +378,9 @@ Status TakeoverAttempt::Agree() {
   if (!resumed) {
     cautions = CautionsText();
   } else if (!journal_.awaited.empty() && phase() < TakeoverPhase::kMoved) {
-    cautions = Msg("Stop SPSE at the other site before you go on.");
+    cautions = Msg("Stop SPSE at the other site before you go on.") + "\n";
   }
+  cautions += OfferToRetireOldAgent();
   handle_.audience()->Note(QuestionText(
       preview, cautions, resumed ? std::optional(StepResults(journal_)) : std::nullopt));
   journal_.repairs.shown = true;

@@ -81,7 +81,7 @@ Msg RestForPeople(const TakeoverJournal& journal, const PackageLabels& labels, b
     tasks.push_back(
         Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3."));
   }
-  if (!journal.site_lost && !journal.former_host.empty()) {
+  if (!journal.site_lost && !journal.retires && !journal.former_host.empty()) {
     tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +
                     "\n  kembarctl source leave");
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/takeover/leave.h"
 
-#include <unistd.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
@@ -16,6 +16,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/cause.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/ownership.h"
 #include "tools/common/postgres/standby_names.h"
@@ -27,9 +28,13 @@
 #include "tools/office/site/site_files.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/takeover/old_places.h"
+#include "tools/office/takeover/takeover.h"
 
 namespace kembar::office {
 namespace {
+
+// The ids of the alarms of an agent that is refused, replaced or stopped begin with this.
+constexpr char kIdleAgentAlarms[] = "writer-";
 
 // A DSN need not name all that the agent has found out.
 bool IsOwnInstance(const WriterInstance& instance, const OwnSourceFacts& own) {
@@ -55,6 +60,13 @@ OldPlaces PlacesOfAgent(const common::AgentFile& file, const std::string& site) 
   if (file.config.documents)
     places.folder = {file.config.documents->options.Source(), file.documents};
   return places;
+}
+
+// Whether this file was written or renamed after that time.
+bool HasChangedSince(const std::string& path, int64_t time_us) {
+  struct stat facts{};
+  return ::stat(path.c_str(), &facts) == 0 &&
+         facts.st_ctim.tv_sec * 1'000'000 + facts.st_ctim.tv_nsec / 1'000 > time_us;
 }
 
 }  // namespace
@@ -162,6 +174,25 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
   return departure;
 }
 
+Result<bool> HasAgentElsewhere(const client::LogHandle& handle, const std::string& config_dir) {
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
+  const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
+  const auto is_of_idle_agent = [](const common::AlarmRow& row) {
+    return row.alarm && InfoOf(row.alarm->condition).id.starts_with(kIdleAgentAlarms);
+  };
+  if (std::ranges::any_of(view.alarms, is_of_idle_agent)) return true;
+  const int own_agent = DaemonProcess("kembar-agent", config_dir + "/agent.toml");
+  for (const v1::SourceStatus& source : view.sources) {
+    if (source.retired()) continue;
+    const WriterClaim claim = writers.at(source.source()).claim.value_or(WriterClaim());
+    if (common::IsInstanceOfProcess(claim.instance, own_agent)) continue;
+    if (source.silent_ms() < common::kWriterLivesMs) return true;
+    ASSIGN_OR_RETURN(const bool answers, common::WriterAnswers(handle, source.source()));
+    if (answers) return true;
+  }
+  return false;
+}
+
 Status CheckAgentFileKept(const client::LogHandle& handle) {
   std::error_code error;
   for (const std::string& file :
@@ -185,14 +216,31 @@ Status CheckAgentFileKept(const client::LogHandle& handle) {
   return {};
 }
 
+Result<bool> IsLeaveDue(const client::LogHandle& handle, const std::string& config_dir) {
+  const std::string path = config_dir + "/agent.toml";
+  if (IsKnownMissing(path)) return false;
+  ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(path));
+  // The usual case, an agent at work, needs no node.
+  const Result<std::string> alarms = FetchPage(file.http, "/alarms");
+  if (alarms.ok() && !alarms->contains(kIdleAgentAlarms)) return false;
+  ASSIGN_OR_RETURN(const Departure departure, FindDeparture(handle, config_dir));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(HandleOfAgent(handle, file)));
+  for (const SourceElsewhere& one : departure.elsewhere) {
+    const std::string item = WriterItemName(one.source, WriterItem::kMove);
+    ASSIGN_OR_RETURN(const auto move, log->Get(kNoPackage, item, {}));
+    // The order stays in the log. It does not mean a later agent, or the server that has given it.
+    if (!move || !TakeoverNoteIn(move->payload).retires || HasChangedSince(path, move->time_us) ||
+        HasChangedSince(config_dir + "/takeover.state", move->time_us))
+      return false;
+  }
+  return departure.IsComplete();
+}
+
 Result<LeaveResult> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
                                  const std::string& site) {
   const std::string path = config_dir + "/agent.toml";
   if (std::error_code error; !std::filesystem::exists(path, error)) return LeaveResult();
-  if (::access(config_dir.c_str(), W_OK) != 0) {
-    return Status(Code::kDenied, Msg("no file can be written in {}", {config_dir}),
-                  Msg("type the command with sudo"));
-  }
+  ASSIGN_OR_RETURN(const Fd lock, LockTakeover(config_dir));
   ASSIGN_OR_RETURN(const Departure departure, FindDeparture(handle, config_dir));
   if (!departure.IsComplete()) {
     return Status(

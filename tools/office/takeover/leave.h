@@ -45,9 +45,17 @@ struct Departure {
 // Without an agent.toml, nothing is elsewhere.
 Result<Departure> FindDeparture(const client::LogHandle& handle, const std::string& config_dir);
 
+// Whether an agent still reports to this log, apart from the one that runs with this server's
+// agent.toml. It may wait some seconds for the answer of a silent one.
+Result<bool> HasAgentElsewhere(const client::LogHandle& handle, const std::string& config_dir);
+
 // kNotFound: the installed agent of this machine is a source's writer, but agent.toml is gone,
 // although nobody has put it aside with `source leave` or `unprotect`.
 Status CheckAgentFileKept(const client::LogHandle& handle);
+
+// Whether a planned takeover has moved all sources of this server's agent away, and a person has
+// agreed there that it is retired. Only root on this server can do that, so a service asks this.
+Result<bool> IsLeaveDue(const client::LogHandle& handle, const std::string& config_dir);
 
 struct LeaveResult {
   std::vector<SourceElsewhere> sources;  // empty: there was no agent

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/takeover/readiness.h"
 
+#include <absl/strings/match.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -149,7 +150,75 @@ std::optional<RecoveryAccount> AccountOfDryRun(const TakeoverSetting& setting,
   return restore::AccountWithLosses(restore::AccountOfPlan(setting.handle, request, plan), losses);
 }
 
+// Unset: the person has not agreed.
+std::optional<common::TakeoverOptions> AskAboutDatabase(client::Audience* audience,
+                                                        const DatabaseFacts& database) {
+  audience->Note(
+      Msg("The database {} exists, and is not that of this office. After a new install of SPSE, "
+          "nobody needs it.",
+          {database.name}));
+  if (!audience->Agrees(Msg("Type {} to keep it under another name:", {"set-aside"}), "set-aside"))
+    return {};
+  return common::TakeoverOptions{.set_aside = database.name};
+}
+
+// The office's path comes from the log, so Enter does not accept it.
+std::optional<common::TakeoverOptions> AskAboutFolder(client::Audience* audience,
+                                                      const DirectoryFacts& folder) {
+  const bool is_foreign = folder.occupant == common::Occupant::kForeign;
+  if (!is_foreign && !folder.dir.empty()) return {};
+  audience->Note(is_foreign ? Msg("{} has {} {file|files} that this office does not have.",
+                                  {folder.dir, CountMsg(folder.other_files)})
+                            : Msg("The office has its uploads in {}. On this server, that is not "
+                                  "an empty folder of SPSE's user.",
+                                  {folder.office_dir.substr(0, 200)}));
+  const std::string typed = audience->Prompt(
+      is_foreign ? Msg("Type {} to move them aside, or the path of another folder:", {"set-aside"})
+                 : Msg("Type the full path of SPSE's uploads folder on this server:"));
+  if (is_foreign && absl::EqualsIgnoreCase(typed, "set-aside"))
+    return common::TakeoverOptions{.dir = folder.dir, .set_aside_dir = folder.dir};
+  if (!typed.starts_with('/')) return {};
+  return common::TakeoverOptions{
+      .dir = (std::filesystem::path(typed) / "").lexically_normal().parent_path()};
+}
+
+// Asks about the first place that is in the way. Unset: none is, or there is no answer.
+std::optional<common::TakeoverOptions> AskAboutPlace(const TakeoverSetting& setting,
+                                                     const TakeoverFacts& facts) {
+  const std::optional<DatabaseFacts>& database = facts.database;
+  // A rehearsal avoids a database that the agent may be about to fill.
+  if (database && database->occupant == common::Occupant::kForeign && database->can_set_aside &&
+      !(setting.options.rehearse && database->standby.empty() && setting.local.KeepsWarmDatabase()))
+    return AskAboutDatabase(setting.handle.audience(), *database);
+  if (!facts.directory || setting.options.for_program) return {};
+  return AskAboutFolder(setting.handle.audience(), *facts.directory);
+}
+
 }  // namespace
+
+Status AskAboutPlaces(TakeoverSetting* setting, Preflight* preflight) {
+  common::TakeoverOptions& options = setting->options;
+  while (setting->handle.audience()->CanAsk()) {
+    std::optional<common::TakeoverOptions> answer = AskAboutPlace(*setting, preflight->facts);
+    if (!answer) break;
+    if (!answer->dir.empty()) options.dir = setting->typed.dir = answer->dir;
+    if (!answer->set_aside.empty()) options.set_aside = answer->set_aside;
+    if (!answer->set_aside_dir.empty()) options.set_aside_dir = answer->set_aside_dir;
+    ASSIGN_OR_RETURN(*preflight,
+                     RunPreflight(*setting, std::exchange(preflight->plan, {}), /*resumed=*/false));
+    // A path that does not work is not remembered.
+    const std::optional<DirectoryFacts>& folder = preflight->facts.directory;
+    if (!answer->dir.empty() && folder &&
+        (folder->occupant == common::Occupant::kForeign || !folder->trouble.ok()))
+      continue;
+    if (HasTargetOfOthers(preflight->facts, *answer)) break;
+    answer->log = setting->handle.log();
+    RETURN_IF_ERROR(common::RememberInTakeoverConfig(options.config_dir, *answer));
+    setting->handle.audience()->Note(
+        Msg("Your answer is saved in {}.", {options.config_dir + "/" + common::kTakeoverFile}));
+  }
+  return {};
+}
 
 Status RememberOptions(const TakeoverSetting& setting) {
   common::TakeoverOptions all = setting.options;  // the others have come from that file

@@ -27,6 +27,10 @@ Msg CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& he
                           const TlsFiles& tls);
 // Writes the options that were typed into takeover.toml.
 Status RememberOptions(const TakeoverSetting& setting);
+// Asks a person at a terminal about a database or a folder that is in the way. Each answer goes
+// into `setting` and takeover.toml, and `preflight` is made again. Without an answer, the agenda
+// refuses. Only a person can know that nobody needs the data, so --yes does not agree to this.
+Status AskAboutPlaces(TakeoverSetting* setting, Preflight* preflight);
 // Records what this site lacks, in English, if the log says something else.
 Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
                        const std::vector<std::string>& lacks);

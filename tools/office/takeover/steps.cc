@@ -473,6 +473,7 @@ Status TakeoverSteps::MoveSources() {
       common::ForgetRefusals(handle_));  // the old agent of this server was refused until now
   TakeoverNote note{journal_->site};
   if (journal_->StatesRecoveryPoint()) note.until_us = journal_->safe_until_us;
+  note.retires = journal_->retires = journal_->retires && !note.until_us;
   RETURN_IF_ERROR(RecordTakeover(note.until_us));
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
   for (const std::string& source : sources) {

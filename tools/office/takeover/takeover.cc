@@ -18,19 +18,6 @@
 namespace kembar::office {
 namespace {
 
-Result<Fd> LockTakeover(const std::string& dir) {
-  ::umask(022);  // the services must be able to read what is written
-  std::error_code error;
-  std::filesystem::create_directories(dir, error);
-  Fd lock(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!lock.ok() || ::access(dir.c_str(), W_OK) != 0) {
-    return Status(Code::kDenied, Msg("no file can be written in {}", {dir}),
-                  Msg("type the command with sudo"));
-  }
-  if (::flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
-  return Status(Code::kUnavailable, Msg("another takeover is running on this server"));
-}
-
 // Adds what the person must know of the state in which the command ends.
 Status ErrorOfTakeover(const client::LogHandle& handle, const CourseFacts& facts,
                        const Status& error) {
@@ -91,6 +78,19 @@ Result<TakeoverResult> FollowCourse(TakeoverCommandState* command) {
 }
 
 }  // namespace
+
+Result<Fd> LockTakeover(const std::string& dir) {
+  ::umask(022);  // the services must be able to read what is written
+  std::error_code error;
+  std::filesystem::create_directories(dir, error);
+  Fd lock(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!lock.ok() || ::access(dir.c_str(), W_OK) != 0) {
+    return Status(Code::kDenied, Msg("no file can be written in {}", {dir}),
+                  Msg("type the command with sudo"));
+  }
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
+  return Status(Code::kUnavailable, Msg("another takeover is running on this server"));
+}
 
 Result<TakeoverResult> TakeOverOffice(const client::LogHandle& handle,
                                       const common::TakeoverOptions& options) {

@@ -24,6 +24,8 @@ struct TakeoverResult {
   Msg text;             // what was done, and what only people can do
   Status trouble = {};  // all else is done, but parts of the database were refused
 };
+// Lets only one command at a time replace or retire the agent whose configuration is in `dir`.
+Result<Fd> LockTakeover(const std::string& dir);
 // Shows its plan and what can be lost, and asks once. After an interruption, the same call
 // continues.
 Result<TakeoverResult> TakeOverOffice(const client::LogHandle& handle,

@@ -41,6 +41,23 @@ class InviteTest(InitCase):
         wait_for(f"the record at {server.name}",
                  lambda: f'"payload":"{log}"' in server.ctl("--log", log, "log", "read", "--at", server.name).out)
 
+    def test_it_offers_to_distrust_the_replaced_server(self):
+        old, jambi = self.pair()
+        # A CA that was skipped is offered again at the next replacement.
+        for typed, trusted in (("\n", 2), ("distrust\ndistrust\n", 1)):
+            old.stop()
+            if jambi.status("tebo")["primary"] != "jambi":
+                self.assertEqual(jambi.ctl("failover", "--to", "jambi", "--without", "tebo").code, 0)
+            wait_for("Jambi to miss Tebo", lambda: not any(
+                node["reachable"] for node in jambi.status("tebo")["nodes"] if node["name"] == "tebo"))
+            old = self.server("tebo")
+            said = self.replace_at_terminal(jambi, old, typed)
+            self.assertIn("Type distrust", said)
+            self.assertEqual("Warning: no member uses the CA" in said, trusted > 1, said)
+            cas = jambi.ctl("access", "--dir", jambi.folder).json()["authorities"]
+            self.assertEqual([ca["institution"] for ca in cas].count("tebo.go.id"), trusted)
+            old.sees("tebo", "tebo", "jambi")
+
     def test_a_replacement_and_a_third_site(self):
         old, jambi = self.pair()
         tebo = self.server("tebo")

@@ -19,6 +19,16 @@ class GuardsTest(NewServerCase):
     def init(self, words):
         return run(program("kembarctl"), *words, *self.new.own)
 
+    def test_it_offers_no_distrust_while_the_old_agent_reports(self):
+        self.open_office()
+        self.record_uploads()
+        self.lose_node()
+        self.assertEqual(self.hub.ctl("--log", "tebo", "failover", "--to", "hub", "--without", "tebo").code, 0)
+        said = self.replace_at_terminal(self.hub, self.new, "distrust\n")
+        self.assertNotIn("Type distrust", said)
+        self.assertIn("kembar-certificates distrust", said)
+        self.assertNotIn("distrusted", self.hub.read("authorities.pem"))
+
     def record_at_the_hub(self):
         self.open_office()
         self.record_uploads()

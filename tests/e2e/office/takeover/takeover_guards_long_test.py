@@ -77,8 +77,9 @@ class WarmCopyAheadTest(TakeoverCase):
         self.lose(self.tebo)
         mirror.kill9()
         mirror.start()
+        self.assertIn("can be read only after a failover", self.cluster.ctl("log", "read").err)
         done = self.take_over(self.jambi, "--without", "tebo")
-        self.assertIn("can be read only after a failover", done.err)
+        self.assertNotIn("only after a failover", done.err)
         self.assertTrue(done.json()["warm"]["database"], done.err)
         self.assert_has(self.jambi, self.tebo.sums())
 
@@ -101,8 +102,9 @@ class WarmCopyAheadTest(TakeoverCase):
         self.lose(tebo)
         mirror.start()
         self.assertNotIn("only after a failover", self.cluster.try_ctl("status").err)
+        self.assertIn("can be read only after a failover", self.cluster.ctl("log", "read").err)
         done = self.take_over(self.jambi, "--without", "tebo", "--as-of", moment)
-        self.assertIn("can be read only after a failover", done.err)
+        self.assertNotIn("only after a failover", done.err)
         self.assertEqual(done.json()["shortfall"]["incomplete"], [])
         self.assertEqual(read(f"{self.jambi.dir}/lambat.pdf"), b"of another user")
 
