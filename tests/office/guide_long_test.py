@@ -70,6 +70,7 @@ class GuideTest(OfficeTest):
 
         self.install("en", drill=False)
         self.prepare_jambi()
+        self.follow(DISASTER, 3, PASSWORD, PASSWORD)  # the rehearsal asks for the same command
         for pattern in ("kembarctl page set --office *", "kembarctl account add *"):
             self.type("tebo", printed(INSTALL, pattern))
         self.assertLessEqual(count([*self.reader.typed["tebo"], *self.reader.typed["jambi"], *self.typed]), 12)
