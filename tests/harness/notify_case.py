@@ -69,9 +69,10 @@ class Webhook(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        status = self.server.status if len(body["text"]) <= TELEGRAM_CHARACTERS_MAX else 400
+        status = self.server.status if len(body[self.server.text_key]) <= TELEGRAM_CHARACTERS_MAX else 400
         if status == 200:
-            self.server.received.append(body["text"])
+            self.server.received.append(body[self.server.text_key])
+            self.server.headers.append(self.headers)
             self.server.envelopes.append(body)
         self.send_response(status)
         self.send_header("Location", "/login")
@@ -95,6 +96,7 @@ class Server(socketserver.ThreadingTCPServer):
         self.received, self.envelopes, self.logins, self.refused, self.letters = [], [], [], [], []
         self.refusal = "550 no such user"
         self.tls, self.status, self.offers, self.answer = None, 200, "CRAM-MD5 PLAIN", b""
+        self.text_key, self.headers = "text", []
 
     def handle_error(self, *_):
         """A client that does not trust the certificate hangs up."""

@@ -9,6 +9,7 @@
 
 #include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
 #include "tools/notify/keys.h"
@@ -155,17 +156,39 @@ Status ReadMail(const ConfigSection& section, const ConfigSection& sender, const
   return {};
 }
 
+// False: one of them cannot be sent.
+bool ReadHeaders(const nlohmann::json& table, WebhookConfig* hook) {
+  constexpr size_t kHeaderNameBytesMax = 256;
+  if (!table.is_object()) return false;
+  for (const auto& [name, value] : table.items()) {
+    const std::string text = value.is_string() ? Without(value.get<std::string>(), " ") : "";
+    if (!IsPlainName(name, kHeaderNameBytesMax) || text.empty() || HasControlCharacter(text))
+      return false;
+    hook->headers[name] = text;
+  }
+  return true;
+}
+
 Status ReadWebhook(const ConfigSection& section, Language language, NotifierConfig* config) {
   WebhookConfig hook{.language = language};
   RETURN_IF_ERROR(section.ReadKnown({{"name", &hook.name, kAnyText, "", "Mattermost"},
-                                     {"url", &hook.url, kAnyText, "", "https://…"}}));
+                                     {"url", &hook.url, kAnyText, "", "https://…"},
+                                     {"text_key", &hook.text_key, kNotEmpty, ""}}));
   ReadLanguage(section, &hook.language, config);
   if (const std::string fields = section.Json("fields"); !fields.empty()) hook.fields = fields;
   if (!hook.fields.starts_with('{')) {
     return section.Error("fields", Msg("must be a table"),
                          Msg("write e.g. fields = {chat_id = \"-100\"}"));
   }
-  if (ReadReceiverLogs(section, &hook.logs, config)) config->webhooks.push_back(std::move(hook));
+  const std::string headers = section.Json("headers");
+  if (!headers.empty() && !ReadHeaders(ParseJson(headers), &hook)) {
+    // The error quotes nothing, because even a name may be a misplaced token.
+    config->faults.push_back(section.Error(
+        "headers", Msg("must be a table of HTTP header names, each with one line of text"),
+        Msg("write e.g. headers = {Authorization = \"TOKEN\"}")));
+  } else if (ReadReceiverLogs(section, &hook.logs, config)) {
+    config->webhooks.push_back(std::move(hook));
+  }
   return {};
 }
 

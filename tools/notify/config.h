@@ -4,6 +4,7 @@
 // Pure.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,8 @@ struct WebhookConfig {
   std::string name;
   std::string url;
   std::string fields = "{}";  // a JSON object, which is posted with the text
+  std::string text_key = "text";
+  std::map<std::string, std::string> headers = {};  // as secret as the URL
   Language language = Language::kEnglish;
   std::vector<std::string> logs =
       {};  // it hears only of these (receiver_scope.h); empty: the key is absent

@@ -51,6 +51,10 @@ std::span<const NotifierKey> NotifierKeys() {
       {kWebhook, "fields", "none", "a table",
        "keys to add to the posted JSON object, [such as "
        "`chat_id`](../more/notify.md#messages-to-a-chat)"},
+      {kWebhook, "text_key", R"(`"text"`)", kText, "the key of the message in that object"},
+      {kWebhook, "headers", "none", "a table of texts",
+       "HTTP headers to send, [such as a token](../more/notify.md#messages-to-a-chat). Like the "
+       "URL, they are never shown"},
       {kWebhook, "language", kTopLanguage, kLanguages, "the language for this chat"},
       {kWebhook, "logs", "all", kList, kOnlyLogs},
   });

@@ -2,6 +2,7 @@
 #include "tools/notify/post.h"
 
 #include <netdb.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -170,11 +171,11 @@ std::optional<MailResult> PostMailBy(const MailWay& way, bool may_decline, const
   return posted;
 }
 
-// Telegram says "description"; Mattermost, Discord and most others "message" or "error".
+// Telegram says "description", Fonnte "reason", and most others "message" or "error".
 std::string ReasonInJson(const nlohmann::json& json) {
   const auto error = json.find("error");
   for (const nlohmann::json* object : {&json, error == json.end() ? &json : &*error}) {
-    for (const char* name : {"description", "message", "error"}) {
+    for (const char* name : {"description", "reason", "message", "error"}) {
       const auto found = object->find(name);
       if (found == object->end() || !found->is_string()) continue;
       if (auto text = found->get<std::string>(); !text.empty()) return text;
@@ -183,17 +184,33 @@ std::string ReasonInJson(const nlohmann::json& json) {
   return {};
 }
 
-// A server may repeat the address. Its short parts, such as "api", are no secret.
-std::string WithoutSecretsOf(const std::string& url, std::string text) {
+// Gateways for WhatsApp answer with status 200 even if they refuse a message.
+bool IsRefusalInJson(const nlohmann::json& json) {
+  return std::ranges::any_of(std::array{"status", "success", "ok"}, [&json](const char* name) {
+    return json.contains(name) && json.at(name) == false;
+  });
+}
+
+// A server may repeat the address or a header. Short parts, such as "api", are no secret.
+std::string WithoutSecretsOf(const WebhookConfig& hook, std::string text) {
   constexpr size_t kSecretBytesMin = 6;
-  const size_t path = url.find_first_of("/?", url.find("//") + 2);
   std::vector<std::string> secrets;
+  const auto add_parts = [&secrets](const std::string& whole, const char* separators) {
+    for (size_t at = 0; at < whole.size();) {
+      const size_t end = std::min(whole.find_first_of(separators, at), whole.size());
+      if (end - at >= kSecretBytesMin) secrets.push_back(whole.substr(at, end - at));
+      at = end + 1;
+    }
+  };
+  const std::string& url = hook.url;
+  const size_t path = url.find_first_of("/?", url.find("//") + 2);
   if (path != std::string::npos && path + 1 < url.size()) secrets.push_back(url.substr(path));
-  for (size_t at = 0; at < url.size();) {
-    const size_t end = std::min(url.find_first_of("/?&=:@#", at), url.size());
-    if (end - at >= kSecretBytesMin) secrets.push_back(url.substr(at, end - at));
-    at = end + 1;
+  add_parts(url, "/?&=:@#");
+  for (const auto& [name, value] : hook.headers) {
+    secrets.push_back(value.substr(value.rfind(' ') + 1));  // without a word such as "Bearer"
+    add_parts(value, "/?&=:@# .,;+\"\\");
   }
+  std::ranges::sort(secrets, std::greater(), &std::string::size);
   for (const std::string& secret : secrets) {
     for (size_t at = 0; (at = text.find(secret, at)) != std::string::npos; at += 3) {
       text.replace(at, secret.size(), "...");
@@ -223,7 +240,7 @@ MailResult PostMail(const MailConfig& mail, const std::vector<std::string>& to,
   return posted.value_or(MailResult());
 }
 
-std::string WebhookReason(const std::string& body, const std::string& url) {
+std::string WebhookReason(const std::string& body, const WebhookConfig& hook) {
   std::string reason = ReasonInJson(ParseJson(body));
   const size_t first = body.find_first_not_of(" \t\r\n");
   if (reason.empty() && first != std::string::npos && body[first] != '<') reason = body;
@@ -233,7 +250,7 @@ std::string WebhookReason(const std::string& body, const std::string& url) {
     reason = body.substr(title + kTitle.size());
     reason.resize(std::min(reason.size(), reason.find('<')));
   }
-  std::istringstream words(WithoutSecretsOf(url, reason));
+  std::istringstream words(WithoutSecretsOf(hook, reason));
   std::string line;
   for (std::string word; words >> word;) line += (line.empty() ? "" : " ") + word;
   return PlainLine(line.substr(0, kReasonBytesMax));
@@ -242,23 +259,29 @@ std::string WebhookReason(const std::string& body, const std::string& url) {
 std::optional<Refusal> PostWebhook(const WebhookConfig& hook, const std::string& text) {
   nlohmann::json json = ParseJson(hook.fields);
   if (!json.is_object()) return Refusal{Msg("its fields cannot be written as JSON").English()};
-  json["text"] = text;
+  json[hook.text_key] = text;
   const std::string body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   std::string reply;
   CurlTransfer transfer(hook.url, "http,https");
   SetPatience(&transfer);
   transfer.Trust("");
   transfer.Set(CURLOPT_USERAGENT, "kembar-notify/" KEMBAR_VERSION);
-  transfer.SetList(CURLOPT_HTTPHEADER, {"Content-Type: application/json", "Expect:"});
+  std::vector<std::string> headers = {"Content-Type: application/json", "Expect:"};
+  for (const auto& [name, value] : hook.headers) {
+    (strcasecmp(name.c_str(), "Content-Type") == 0 ? headers.front() : headers.emplace_back()) =
+        name + ": " + value;
+  }
+  transfer.SetList(CURLOPT_HTTPHEADER, headers);
   transfer.Set(CURLOPT_POSTFIELDS, body.c_str());
   constexpr size_t kAnswerBytesMax = size_t{64} << 10;
   transfer.KeepAnswer(&reply, kAnswerBytesMax);
   if (const CURLcode code = transfer.Run(); code != CURLE_OK && !transfer.answer_too_long())
     return Refusal{.reason = transfer.Failure(), .unreached = IsFailedConnection(code)};
   const long answer = transfer.StatusCode();
-  if (answer / 100 == 2) return std::nullopt;
-  const std::string reason = WebhookReason(reply, hook.url);
+  if (answer / 100 == 2 && !IsRefusalInJson(ParseJson(reply))) return std::nullopt;
+  const std::string reason = WebhookReason(reply, hook);
   Msg more = reason.empty() ? Msg() : Msg::Plain(": " + reason);
+  if (answer / 100 == 2) return Refusal{Msg("it refuses the message{}", {more}).English()};
   if (answer / 100 == 3) more = Msg(", which leads to another address");
   const bool for_now = answer == 408 || answer == 429 || answer / 100 == 5;
   return Refusal{Msg("it answers with HTTP status {}{}", {answer, more}).English(), for_now};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // post.h — hands a message to a mail server or to a webhook, by libcurl. It counts as delivered
 // only if the other end has said that it takes it. No error contains a password or a webhook's
-// path, which may be secret.
+// path or headers, which may be secret.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -30,11 +30,10 @@ struct MailResult {
 MailResult PostMail(const MailConfig& mail, const std::vector<std::string>& to,
                     const std::string& message);
 
-// Posts {"text": text} and the webhook's fields. A redirect is not followed, but refused. Nothing:
-// it was delivered.
+// Posts the text and the webhook's fields as a JSON object. A redirect is not followed, but
+// refused. Nothing: it was delivered.
 std::optional<Refusal> PostWebhook(const WebhookConfig& hook, const std::string& text);
-// The reason in the body of a webhook's refusal, without the secret parts of `url`. Empty: it has
-// none. Pure.
-std::string WebhookReason(const std::string& body, const std::string& url);
+// The reason in the body of a webhook's refusal, without its secrets. Empty: it has none. Pure.
+std::string WebhookReason(const std::string& body, const WebhookConfig& hook);
 
 }  // namespace kembar::notify

@@ -15,7 +15,7 @@ import reference
 from cluster import SOURCE, main
 
 UPDATE = "--update" in sys.argv
-OWN_KEYS = {"chat_id", "0"}  # in these places, the user chooses the names
+OWN_KEYS = {"chat_id", "Authorization", "0"}  # in these places, the user chooses the names
 
 
 class ReferenceTest(unittest.TestCase):

@@ -100,6 +100,7 @@ lock_days = 30
 """
 TAKEOVER = """[takeover]
 set_aside = "epns_prod"
+set_aside_dir = "/srv/uploads"
 extensions = ["postgis"]
 log = "tebo"
 database = "epns"
@@ -138,6 +139,8 @@ language = "en"
 name = "chat"
 url = "http://127.0.0.1:%(webhook)d/"
 fields = {chat_id = "1"}
+text_key = "text"
+headers = {Authorization = "rahasia"}
 """
 # With these, --print-config shows every section.
 MORE_OF_A_NODE = """

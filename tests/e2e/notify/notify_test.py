@@ -179,6 +179,39 @@ class NotifyTest(NotifyCase):
         chat.status, chat.answer = 200, bytes(200_000)
         self.notify("--test")
 
+    def test_a_gateway_for_whatsapp_gets_its_token_and_nobody_else_does(self):
+        """Fonnte answers so: docs.fonnte.com/api-device-profile."""
+        cluster, gateway, mail = self.start_cluster("tebo", "jambi"), self.serve(Webhook), self.serve(MailServer)
+        token, gateway.text_key, gateway.answer = "sUq+UG@3Rahasia", "message", b'{"status": true}'
+        self.configure(cluster, mail_to(mail.port) + webhook_to(
+            gateway, f'headers = {{Authorization = "{token}", content-type = "application/json; charset=utf-8"}}\n'
+                     'text_key = "message"\nfields = {target = "0812"}'))
+        self.notify("--test")
+        self.assertEqual((sorted(gateway.envelopes[0]), gateway.headers[0]["Authorization"],
+                          gateway.headers[0].get_all("Content-Type")),
+                         (["message", "target"], token, ["application/json; charset=utf-8"]))
+        gateway.answer = json.dumps({"status": False, "reason": f"token {token} invalid"}).encode()
+        self.assertIn("it refuses the message: token ... invalid", self.notify("--test", code=1).err)
+        cluster["jambi"].kill9()
+        wait_for("the alarm", lambda: cluster.status()["alarms"])
+        self.notify()
+        errors = self.notify(code=1, minutes=16).err
+        wait_for("the failure", lambda: "token ... invalid" in self.shown(cluster))
+        with open(self.state, encoding="utf-8") as state:
+            self.assertNotIn("Rahasia", errors + state.read() + str(cluster.status()) + "".join(mail.received))
+
+    def test_a_bad_header_is_refused_without_being_shown(self):
+        cluster, gateway = self.make_cluster("tebo"), self.serve(Webhook)
+        for headers in ('"Authorization: Rahasia"', '{"" = "Rahasia"}', '{"Authorization: Rahasia" = "x"}',
+                        '{A = "Rahasia\\r\\nB: c"}', '{A = " "}', '{A = ["Rahasia"]}'):
+            self.configure(cluster, webhook_to(gateway, "headers = " + headers))
+            errors = self.notify("--test", code=2).err
+            self.assertIn("notify.toml:6: webhook.headers: must be a table of HTTP header names", errors)
+            self.assertNotIn("Rahasia", errors)
+        self.configure(cluster, webhook_to(gateway, 'text_key = ""'))
+        self.assertIn("text_key: is empty", self.notify("--test", code=2).err)
+        self.assertEqual(gateway.received, [])
+
     def test_a_mistaken_file_fails_the_test_and_is_a_lasting_alarm(self):
         cluster, mail = self.start_cluster("tebo", "jambi"), self.serve(MailServer)
         for text, fault, code in (("", "nobody is notified", 0),

@@ -375,8 +375,17 @@ TEST(NotifyPostTest, AWebhookGivesItsReasonButNotItsAddress) {
            {"Cannot POST /bot123456:AAHrahasia/send?key=rahasia2", "Cannot POST ..."},
            {"no bot123456%3AAAHrahasia, no rahasia2", "no ...%3A..., no ..."},
            {std::string(999, 'x'), std::string(200, 'x')}}) {
-    EXPECT_EQ(WebhookReason(body, url), reason);
+    EXPECT_EQ(WebhookReason(body, {.url = url}), reason);
   }
+}
+
+TEST(NotifyPostTest, AWebhookThatRepeatsItsHeadersGivesNoneAway) {
+  const WebhookConfig hook{
+      .url = "https://wa.example/send",
+      .headers = {{"Authorization", "Bearer a1b"}, {"X-Key", "tokena1b77.rahasia/kunci9"}}};
+  EXPECT_EQ(WebhookReason(R"({"reason":"a1b or tokena1b77.rahasia/kunci9?"})", hook),
+            "... or ...?");
+  EXPECT_EQ(WebhookReason(R"(["tokena1b77.rahasia\/kunci9"])", hook), R"([".......\/..."])");
 }
 
 TEST(NotifyLetterTest, TextStaysText) {
