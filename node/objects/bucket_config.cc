@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/objects/bucket_config.h"
 
-#include <arpa/inet.h>
-
 #include <string_view>
 
 #include "replicator/base/config_text.h"
@@ -14,13 +12,6 @@ bool HasOnlyLettersDigitsAnd(std::string_view text, std::string_view others) {
   const std::string allowed =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789" + std::string(others);
   return text.find_first_not_of(allowed) == std::string_view::npos;
-}
-
-// The resolver takes a malformed address such as "127.0.0.256" for a name.
-bool IsSurelyLoopback(const std::string& host) {
-  in_addr address{};
-  return IsLoopback(host) &&
-         (!host.starts_with("127.") || ::inet_pton(AF_INET, host.c_str(), &address) == 1);
 }
 
 Status CheckBucketName(const std::string& name) {
@@ -61,7 +52,7 @@ Status CheckEndpoint(const std::string& endpoint) {
   if (server.ends_with(']') || server.find(':') == std::string::npos) server += ":443";
   const Result<HostPort> parsed = ParseHostPort(server);
   if (!parsed.ok() || parsed->port == 0) return wrong(Msg("its host or its port is malformed"));
-  if (!plain || IsSurelyLoopback(parsed->host)) return {};
+  if (!plain || IsLoopback(parsed->host)) return {};
   return {Code::kInvalid,
           Msg("plain http is allowed only on loopback, because others could read it"),
           Msg("write https://; if the server has its own certificate authority, name that file in "

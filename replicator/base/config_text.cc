@@ -5,6 +5,7 @@
 #include <array>
 #include <charconv>
 #include <limits>
+#include <ranges>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
@@ -129,9 +130,15 @@ Result<HostPort> ParseHostPort(std::string_view text) {
 bool IsWildcard(std::string_view host) { return host == "0.0.0.0" || host == "::" || host == "*"; }
 
 bool IsLoopback(std::string_view host) {
-  // A name such as "127.example.org" may lead anywhere.
-  return host == "localhost" || host == "::1" ||
-         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
+  if (!host.starts_with("127.")) return host == "localhost" || host == "::1";
+  // The resolver takes a malformed address for a name, and a name may lead anywhere.
+  const auto is_byte = [](const auto& part) {
+    const std::string_view digits(part);
+    uint8_t byte = 0;
+    return ReadNumber(digits, &byte) && digits == std::to_string(byte);
+  };
+  return std::ranges::count(host, '.') <= 3 &&
+         std::ranges::all_of(std::views::split(host, '.'), is_byte);
 }
 
 std::string JoinHostPort(std::string_view host, uint16_t port) {

@@ -223,7 +223,8 @@ TEST(Config, ReadsItsSamples) {
 TEST(ConfigText, ANameIsNoLoopbackAddress) {
   for (const char* own : {"localhost", "::1", "127.0.0.1", "127.1"})
     EXPECT_TRUE(IsLoopback(own)) << own;
-  for (const char* other : {"127.mail.example.org", "10.1.0.5", ""})
+  for (const char* other : {"127.mail.example.org", "10.1.0.5", "", "127.0.0.256", "127.0.0.1.5",
+                            "127.", "127..1", "127.0.0.09"})
     EXPECT_FALSE(IsLoopback(other)) << other;
 }
 
