@@ -190,7 +190,8 @@ StandbyHeartbeat DecodeStandbyHeartbeat(std::string_view payload, const std::str
     alarms.push_back({{"id", alarm.at("id").get<std::string>()},
                       {"values", alarm.at("values").get<std::vector<std::string>>()},
                       {"subjects", alarm.value("subjects", std::vector<std::string>())},
-                      {"since", alarm.value("since", "")}});
+                      {"since", alarm.value("since", "")},
+                      {"cause", alarm.value("cause", "")}});
   }
   return {.every_s = std::clamp(json.at("every_s").get<int64_t>(), int64_t{1}, kHeartbeatMaxS),
           .alarms = DecodeTrouble(alarms.dump(), standby)};

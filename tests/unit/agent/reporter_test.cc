@@ -246,5 +246,13 @@ TEST_F(BothDiariesTest, NeitherCaptureKeepsTheOtherAlive) {
   }
 }
 
+TEST(StandbyHeartbeat, KeepsTheCauseOfAnAlarm) {
+  const Alarm alarm{
+      .condition = Condition::kStandbyFails, .values = {"no inode"}, .cause = Cause::kNoInodes};
+  const StandbyHeartbeat read = DecodeStandbyHeartbeat(EncodeStandbyHeartbeat({30, {alarm}}), "a");
+  ASSERT_EQ(read.alarms.size(), 1U);
+  EXPECT_EQ(read.alarms[0].cause, Cause::kNoInodes);
+}
+
 }  // namespace
 }  // namespace kembar::agent
