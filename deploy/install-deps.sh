@@ -41,7 +41,7 @@ packages_of() {  # sets...
         packages_of test-short package-debian
         echo git curl faketime strace e2fsprogs xfsprogs pgbouncer prometheus chromium qemu-user debootstrap \
           systemd-container libcap2-bin openssh-client python3-grpcio python3-grpc-tools python3-protobuf \
-          python3-xlsxwriter gpg gpg-agent ;;
+          python3-xlsxwriter gpg gpg-agent poppler-utils ;;
       test-long)
         packages_of test-first package
         echo bindfs vde-wirefilter rsync restic golang-go golang-golang-x-mod-dev time busybox-static buildah ;;

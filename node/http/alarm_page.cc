@@ -7,11 +7,11 @@
 
 namespace kembar {
 
-HttpAnswer RenderAlarm(const HttpQuery& query) {
+HttpAnswer RenderAlarm(const HttpQuery& query, const Account* account) {
   HtmlPage page(query, /*now=*/0);
   const ConditionInfo* info = FindCondition(page.Asked("id"));
   if (info == nullptr) {
-    return RenderFailure(query, {Code::kNotFound, Msg("There is no alarm with this id.")});
+    return RenderFailure(query, {Code::kNotFound, Msg("There is no alarm with this id.")}, account);
   }
   const std::string title = TextIn(page.language, Msg("Alarm {}", {std::string(info->id)}));
   ManualWriter writer(ManualWriter::Edition::kGuide, &page);
@@ -25,7 +25,7 @@ HttpAnswer RenderAlarm(const HttpQuery& query) {
   page.Paragraph(TextIn(page.language, advice));
   LinkToRunbook(RunbookOf({.condition = info->condition}), &page);
   writer.LinkToMentioned(TextIn(Language::kEnglish, advice));
-  return writer.End();
+  return writer.End(account);
 }
 
 void LinkToAlarm(const Alarm& alarm, HtmlPage* page) {

@@ -13,6 +13,7 @@ namespace kembar {
 namespace {
 
 constexpr char kCookieRules[] = "; Path=/; Secure; HttpOnly; SameSite=Lax";
+constexpr char kLoggedOut[] = "logged_out";  // a parameter of the page that follows a logout
 
 bool IsCommitteePath(const std::string& path) {
   return path == "/" || path == "/package" || path == "/report" || path == "/runbook" ||
@@ -20,9 +21,13 @@ bool IsCommitteePath(const std::string& path) {
 }
 
 // The form of the login is sent to the page that was asked for, so the browser returns there.
-WebAnswer BackToPage(const WebRequest& request, const std::string& cookie) {
-  const bool known = IsCommitteePath(request.path);
-  const std::string url = PageUrl(known ? request.path : "/", request.query);
+std::string AskedPage(const WebRequest& request) {
+  HttpQuery query = request.query;
+  query.erase(kLoggedOut);
+  return PageUrl(IsCommitteePath(request.path) ? request.path : "/", query);
+}
+
+WebAnswer SendTo(const std::string& url, const std::string& cookie) {
   return {{.body = "\n", .status = 303}, {{"Location", url}, {"Set-Cookie", cookie}}};
 }
 
@@ -76,18 +81,23 @@ Result<WebAnswer> CommitteePages::Route(const WebRequest& request) {
   if (request.post) {
     sessions_.Close(secret);
     if (request.path != "/logout") return LogIn(request);
-    return BackToPage(request, cookie_ + "=; Max-Age=0" + kCookieRules);
+    return SendTo(PageUrl("/", {{kLoggedOut, "1"}, {"lang", Parameter(request.query, "lang")}}),
+                  cookie_ + "=; Max-Age=0" + kCookieRules);
   }
   const std::optional<Login> login = sessions_.Find(secret, MonoMs());
-  const int without_login = request.path == "/" ? 200 : 403;
-  if (!login) return LoginForm(request, without_login, {});
-  ASSIGN_OR_RETURN(const std::optional<Account> account,
-                   packages_.catalog->AccountOf(login->log, login->name));
-  if (account && Sha256({EncodeAccount(*account)}) == login->account) {
-    return ShowTo(login->log, *account, request);
+  if (login) {
+    ASSIGN_OR_RETURN(const std::optional<Account> account,
+                     packages_.catalog->AccountOf(login->log, login->name));
+    if (account && Sha256({EncodeAccount(*account)}) == login->account) {
+      return ShowTo(login->log, *account, request);
+    }
+    sessions_.Close(secret);
   }
-  sessions_.Close(secret);
-  return LoginForm(request, without_login, {});
+  const int status = request.path == "/" ? 200 : 403;
+  if (request.query.contains(kLoggedOut))
+    return LoginForm(request, status, MsgPattern("You have logged out."), {}, Severity::kOk);
+  constexpr MsgPattern kEnded("Your session has ended. Log in again.");
+  return LoginForm(request, status, secret.empty() ? MsgPattern() : kEnded, {}, Severity::kWarning);
 }
 
 Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
@@ -128,12 +138,12 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
   LogInfo("page_login log={} account={} from={}", log, name, request.address);
   const std::string secret =
       sessions_.Open({log, name, Sha256({EncodeAccount(*account)})}, MonoMs());
-  return BackToPage(request, cookie_ + "=" + secret + kCookieRules);
+  return SendTo(AskedPage(request), cookie_ + "=" + secret + kCookieRules);
 }
 
-WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status,
-                                    const MsgPattern& trouble,
-                                    const std::vector<std::string>& values) const {
+WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const MsgPattern& news,
+                                    const std::vector<std::string>& values,
+                                    Severity severity) const {
   HtmlPage page(request.query, WallUs());
   page.Head(page.Say(MsgPattern("Log in to Kembar")));
   page.Html("<main class=login><h1>{}</h1>\n", {page.Say(MsgPattern("Log in to Kembar"))});
@@ -142,13 +152,12 @@ WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status,
   if (logs.size() == 1) page.Html("<h2>{}</h2>\n", {OfficeOf(logs.front())});
   page.Paragraph(
       page.Say(MsgPattern("See whether your tender packages are complete at both sites.")));
-  if (!trouble.english.empty()) {
+  if (!news.english.empty()) {
     page.Html("<p role=alert>");
-    page.State(Severity::kCritical, page.Say(trouble, values));
+    page.State(severity, page.Say(news, values));
     page.Html("</p>\n");
   }
-  page.Html(R"(<form method=post action="{}">)",
-            {PageUrl(IsCommitteePath(request.path) ? request.path : "/", request.query)});
+  page.Html(R"(<form method=post action="{}">)", {AskedPage(request)});
   constexpr std::string_view kField =
       R"(<label>{}<input name={} value="{}" required autocapitalize=none {}></label>)";
   if (logs.size() > 1) {
@@ -176,14 +185,15 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   HttpQuery query = request.query;
   query.erase("log");
   query.emplace("log", log);
-  if (request.path == "/guide") return {RenderGuide(query)};
-  if (request.path == "/runbook") return {RenderRunbook(query)};
-  if (request.path == "/alarm") return {RenderAlarm(query)};
+  if (request.path == "/guide") return {RenderGuide(query, &account)};
+  if (request.path == "/runbook") return {RenderRunbook(query, &account)};
+  if (request.path == "/alarm") return {RenderAlarm(query, &account)};
   NodeSnapshot snapshot = snapshot_();
   const size_t others =
       std::erase_if(snapshot.logs, [&log](const auto& one) { return one.first != log; });
   if (snapshot.logs.empty()) {
-    return {RenderFailure(query, {Code::kUnavailable, Msg("the state of {} is not known", {log})})};
+    const Status unknown(Code::kUnavailable, Msg("the state of {} is not known", {log}));
+    return {RenderFailure(query, unknown, &account)};
   }
   HideOtherPeers({}, &snapshot);
   // The node's own errors could name the other offices.
@@ -191,7 +201,7 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   if (request.path == "/") return {RenderStatusPage(snapshot, query, packages)};
   if (request.path == "/package") return {RenderPackage(snapshot, query, packages)};
   if (request.path != "/report")
-    return {RenderFailure(query, {Code::kNotFound, Msg("no such page")})};
+    return {RenderFailure(query, {Code::kNotFound, Msg("no such page")}, &account)};
   WebAnswer report{RenderReport(snapshot, query, packages)};
   if (report.type.starts_with("text/markdown")) {
     report.headers["Content-Disposition"] = "attachment; filename=kembar.md";

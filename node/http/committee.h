@@ -37,8 +37,9 @@ class CommitteePages {
   Result<bool> IsRight(const std::string& typed, const PasswordHash& stored);
   Result<WebAnswer> Route(const WebRequest& request);
   Result<WebAnswer> LogIn(const WebRequest& request);
-  WebAnswer LoginForm(const WebRequest& request, int status, const MsgPattern& trouble,
-                      const std::vector<std::string>& values = {}) const;
+  WebAnswer LoginForm(const WebRequest& request, int status, const MsgPattern& news,
+                      const std::vector<std::string>& values = {},
+                      Severity severity = Severity::kCritical) const;
   WebAnswer ShowTo(const std::string& log, const Account& account, const WebRequest& request) const;
 
   const std::string cookie_;  // its name; browsers do not tell two ports of one host apart

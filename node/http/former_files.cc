@@ -29,7 +29,12 @@ std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Page
                    : wording.DocumentName(named);
     one.end =
         wording.Say(kEnds[static_cast<size_t>(file.end)], {wording.DatedTimestamp(file.ended_us)});
-    if (named.foreign) file = {.item = "", .end = file.end, .ended_us = file.ended_us};
+    if (file.back_us) {
+      one.end = wording.Say(MsgPattern("{}, and came back at {}"),
+                            {one.end, wording.DatedTimestamp(*file.back_us)});
+    }
+    if (named.foreign)
+      file = {.item = "", .end = file.end, .ended_us = file.ended_us, .back_us = file.back_us};
     if (file.sha256 != Digest{}) {
       one.received = wording.DatedTimestamp(file.received_us);
       one.size = BytesText(file.size, wording.language);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replicator/base/escape.h"
+#include "replicator/base/time.h"
 #include "replicator/schema/percent.h"
 
 namespace kembar {
@@ -12,7 +13,6 @@ namespace {
 
 constexpr std::string_view kIcon =
     R"(<svg aria-hidden=true viewBox="0 0 16 16" fill-rule=evenodd><path d="{}"/></svg>)";
-constexpr size_t kTelephoneDigitsMin = 6;
 
 // The path of a state's icon.
 std::string ShapeOf(Severity severity) {
@@ -122,10 +122,11 @@ void HtmlPage::Html(std::string_view html, std::vector<std::string> texts) {
   out_ += Fill(html, texts);
 }
 
-void HtmlPage::Head(const std::string& title) {
+void HtmlPage::Head(const std::string& title, std::string_view style) {
   Html("<!doctype html>\n<html lang={}><head><meta charset=utf-8>", {CodeOf(language)});
   Html(R"(<meta name=viewport content="width=device-width,initial-scale=1">)");
-  Html("<title>{}</title><style>" + std::string(PageStyle()) + "</style></head><body>\n", {title});
+  Html("<title>{}</title>", {title});
+  Trusted("<style>" + std::string(style) + "</style></head><body>\n");
 }
 
 void HtmlPage::ReloadSoon() {
@@ -139,7 +140,7 @@ void HtmlPage::Begin(const std::string& state, const std::string& title, const s
   if (!search.english.empty()) {
     Html(R"(<form role=search action="./"><label>{}<input type=search name=q value="{}"></label>)",
          {Say(search), Asked("q")});
-    KeepInForm(log);
+    KeepInForm(log, {"unit", "min"});
     Html("<button>{}</button></form>", {Say(MsgPattern("Search"))});
   }
   Html("</header>\n<p class=old role=status>{}</p>\n<main>\n",
@@ -155,12 +156,15 @@ HttpAnswer HtmlPage::End(const std::string& facts, const Account* account) {
   other.erase("lang");
   other.emplace("lang", english ? "id" : "en");
   Link("", other, english ? "Bahasa Indonesia" : "English");
-  if (account != nullptr) {
-    Html(R"(<form method=post action="{}"><button>{}</button></form>)",
-         {Url("/logout", {}), Say(MsgPattern("Log out ({})"), {account->name})});
-  }
+  LogoutButton(account);
   Html("</footer></body></html>\n");
   return {.body = std::move(out_), .type = "text/html; charset=utf-8"};
+}
+
+void HtmlPage::LogoutButton(const Account* account) {
+  if (account == nullptr) return;
+  Html(R"(<form method=post action="{}"><button>{}</button></form>)",
+       {Url("/logout", {}), Say(MsgPattern("Log out ({})"), {account->name})});
 }
 
 void HtmlPage::Section(const MsgPattern& heading, const std::string& below) {
@@ -201,19 +205,7 @@ void HtmlPage::Calls(const std::vector<std::string>& calls) {
   if (calls.empty()) {
     return Paragraph(Say(MsgPattern("Tell the IT staff of the LPSE.")));
   }
-  for (const std::string& call : calls) {
-    // The telephone number is what the text ends with.
-    const size_t text_end = call.find_last_not_of("0123456789+-() ") + 1;
-    const size_t begin = std::min(call.find_first_not_of("- ", text_end), call.size());
-    std::string number = call.substr(begin);
-    std::erase_if(number, [](char c) { return c != '+' && (c < '0' || c > '9'); });
-    if (number.size() < kTelephoneDigitsMin) {
-      Paragraph(Say(MsgPattern("Call: ")) + call);
-    } else {
-      Html("<p>{}<a href=\"tel:{}\">{}</a></p>\n",
-           {Say(MsgPattern("Call: ")) + call.substr(0, begin), number, call.substr(begin)});
-    }
-  }
+  for (const std::string& call : calls) Paragraph(Say(MsgPattern("Call: ")) + call);
 }
 
 std::string HtmlPage::Url(const std::string& path, HttpQuery query) const {
@@ -225,9 +217,23 @@ void HtmlPage::Link(const std::string& path, const HttpQuery& query, const std::
   Html(R"(<a href="{}">{}</a>)", {Url(path, query), text});
 }
 
-void HtmlPage::KeepInForm(const std::string& log) {
+void HtmlPage::KeepInForm(const std::string& log, const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    if (!Asked(name).empty())
+      Html(R"(<input type=hidden name={} value="{}">)", {name, Asked(name)});
+  }
   if (!log.empty()) Html(R"(<input type=hidden name=log value="{}">)", {log});
   Html("<input type=hidden name=lang value={}>", {CodeOf(language)});
+}
+
+void HtmlPage::TimesForm() {
+  constexpr std::string_view kField =
+      R"(<label>{}<input type=datetime-local name={} value="{}"></label>)";
+  Html("<form>");
+  Html(kField, {Say(MsgPattern("Start ({})"), {FormatTime(now_us, "%Z")}), "from", Asked("from")});
+  Html(kField, {Say(MsgPattern("End")), "to", Asked("to")});
+  KeepInForm(Asked("log"));
+  Html("<button>{}</button></form>", {Say(MsgPattern("Show"))});
 }
 
 void HtmlPage::BeginTable(const std::vector<MsgPattern>& headings) {

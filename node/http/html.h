@@ -40,7 +40,7 @@ class HtmlPage : public PageWording {
   std::string Asked(const std::string& name) const { return Parameter(query_, name); }
 
   // Begins a page that shows no state. Such a page does not turn grey with age.
-  void Head(const std::string& title);
+  void Head(const std::string& title, std::string_view style = PageStyle());
   // Begins a page that shows a state: its title with the worst severity, a line below it, and a
   // field that searches in `log`. Without `search`, there is no such field.
   void Begin(Severity worst, const std::string& title, const std::string& below,
@@ -53,6 +53,9 @@ class HtmlPage : public PageWording {
   void ReloadSoon();
   // Ends the page with a line of facts and with links. `account`: who can log out; may be null.
   HttpAnswer End(const std::string& facts = {}, const Account* account = nullptr);
+  void LogoutButton(const Account* account);
+  // What was added so far, for a page that does not end with End.
+  const std::string& html() const { return out_; }
 
   // Adds `html`, in which each "{}" stands for one of the texts. The texts are escaped.
   void Html(std::string_view html, std::vector<std::string> texts = {});
@@ -75,13 +78,15 @@ class HtmlPage : public PageWording {
   void State(const PackageVerdict& verdict);
   // Like State, for something that is on its way.
   void Arriving(const std::string& text);
-  // Says whom to call, with a link for each telephone number.
+  // Says whom to call.
   void Calls(const std::vector<std::string>& calls);
   // The link keeps the language, unless `query` names one.
   std::string Url(const std::string& path, HttpQuery query) const;
   void Link(const std::string& path, const HttpQuery& query, const std::string& text);
-  // Adds the hidden fields with which a form keeps the language and the log.
-  void KeepInForm(const std::string& log);
+  // Adds the hidden fields with which a form keeps the language, the log and these parameters.
+  void KeepInForm(const std::string& log, const std::vector<std::string>& names = {});
+  // Asks for the start and the end of an outage report.
+  void TimesForm();
   // A leading '#' in the English heading marks a column of numbers. Their cells have the class "n".
   // Cells of the class "wide" are left out on phones, where headings have no space.
   void BeginTable(const std::vector<MsgPattern>& headings);

@@ -35,7 +35,7 @@ class LogAccess {
   bool SeesDetails() const { return reader.account == nullptr; }
 
   // The packages up to this record (0: now), also the deleted ones. They live as long as `list`.
-  // The reader must be allowed a package by its work unit of then, and by that of now.
+  // The reader must be allowed a package by its work units of then, and by those of now.
   struct Seen {
     SharedTenders list;
     std::vector<const TenderInfo*> tenders;
@@ -74,7 +74,7 @@ inline constexpr MsgPattern kNamesAreHidden =
 inline constexpr MsgPattern kSearchPackages = MsgPattern("Tender code or name of a package");
 
 // The list of packages, with its filters. The page's query: q, a tender's code or a part of the
-// name, the title or the unit; state, such as "incomplete" or "open"; unit; min, a value; skip.
+// name, the title or a unit; state, such as "incomplete" or "open"; unit; min, a value; skip.
 void PackagesSection(const LogAccess& access, const Result<LogAccess::Seen>& seen, HtmlPage* page);
 // Whether the page's query has one of these.
 bool AsksForPackages(const HtmlPage& page);

@@ -182,8 +182,8 @@ void ManualWriter::LinkToMentioned(std::string_view message) {
   }
 }
 
-HttpAnswer ManualWriter::End() {
-  if (footnotes_.empty()) return page_->End();
+HttpAnswer ManualWriter::End(const Account* account) {
+  if (footnotes_.empty()) return page_->End({}, account);
   page_->Html("<aside class=part>");
   page_->Paragraph(page_->Say(MsgPattern(
       "These parts of the manual are not shown here. They are installed on the server:")));
@@ -195,7 +195,7 @@ HttpAnswer ManualWriter::End() {
     if (!heading.empty()) page_->Html(" <span class=dim>#{}</span>", {std::string(heading)});
   }
   page_->Html("</ol></aside>\n");
-  return page_->End();
+  return page_->End({}, account);
 }
 
 }  // namespace kembar

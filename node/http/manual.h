@@ -62,7 +62,7 @@ class ManualWriter {
   void Text(const ManualText& text);
   // Leads to what an English message names as "page 10 of the guide", or by a path in docs/.
   void LinkToMentioned(std::string_view message);
-  HttpAnswer End();
+  HttpAnswer End(const Account* account = nullptr);
 
  private:
   void Link(std::string_view from, std::string_view target, std::string_view html);

@@ -137,7 +137,7 @@ class PackagePage : HtmlPage {
     const std::pair<MsgPattern, std::string> facts[] = {
         {MsgPattern("Tender code"), tender_.codes.empty() ? "" : tender_.Code()},
         {MsgPattern("Package code"), tender_.package},
-        {MsgPattern("Work unit"), tender_.unit},
+        {MsgPattern("Work unit"), UnitsText(tender_)},
         {MsgPattern("Value"), Rupiah(tender_.value)},
         {MsgPattern("Stage"), StageText(tender_, now_us)}};
     Html("<div class=facts><dl>");
@@ -270,7 +270,7 @@ HttpAnswer RenderPackage(const NodeSnapshot& snapshot, const HttpQuery& query,
                          const PackageReader& packages) {
   const Result<LogAccess> access = LogAccess::Open(snapshot, packages, Parameter(query, "log"));
   Result<HttpAnswer> page = access.ok() ? PackagePage(*access, query).Write() : access.status();
-  return page.ok() ? *std::move(page) : RenderFailure(query, page.status());
+  return page.ok() ? *std::move(page) : RenderFailure(query, page.status(), packages.account);
 }
 
 }  // namespace kembar

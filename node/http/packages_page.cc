@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <set>
 #include <span>
-#include <sstream>
 #include <tuple>
 #include <vector>
 
 #include "node/http/log_pages.h"
+#include "replicator/base/any_case.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/join.h"
 #include "replicator/health/alarms/site_contacts.h"
 
 namespace kembar {
@@ -46,10 +47,7 @@ bool HasValue(const TenderInfo* tender) { return IsKnownValue(tender->value); }
 class PackageList {
  public:
   PackageList(const LogAccess& access, const LogAccess::Seen& seen, HtmlPage* page)
-      : access_(access), seen_(seen), page_(page) {
-    std::istringstream typed(page->Asked("q"));
-    for (std::string word; typed >> word;) words_.push_back(word);
-  }
+      : access_(access), seen_(seen), page_(page), words_(SearchWords(page->Asked("q"))) {}
 
   Status Write() {
     ASSIGN_OR_RETURN(
@@ -72,7 +70,7 @@ class PackageList {
  private:
   bool Fits(const TenderInfo& tender) const {
     const std::string unit = page_->Asked("unit"), least = page_->Asked("min");
-    if (!unit.empty() && unit != tender.unit) return false;
+    if (!unit.empty() && !std::ranges::contains(tender.units, unit)) return false;
     return !IsDecimal(least) ||
            (IsDecimal(tender.value) && CompareDecimals(tender.value, least) >= 0);
   }
@@ -112,8 +110,8 @@ class PackageList {
   // A choice that would change nothing is left out.
   void Choices() {
     std::set<std::string> units;
-    for (const TenderInfo* tender : seen_.tenders) units.insert(tender->unit);
-    units.erase("");
+    for (const TenderInfo* tender : seen_.tenders) units.insert_range(tender->units);
+    std::erase_if(units, [this](const std::string& one) { return !access_.reader.SeesUnit(one); });
     const bool by_unit = units.size() > 1 || !page_->Asked("unit").empty();
     const bool by_value =
         !page_->Asked("min").empty() ||
@@ -133,10 +131,8 @@ class PackageList {
       for (const char* value : kValueSteps) Option("min", value, page_->Rupiah(value));
       page_->Html("</select></label>");
     }
-    page_->Html(R"(<input type=hidden name=q value="{}">)"
-                R"(<input type=hidden name=state value="{}"><input type=hidden name=skip value=0>)",
-                {page_->Asked("q"), page_->Asked("state")});
-    page_->KeepInForm(access_.log());
+    page_->Html("<input type=hidden name=skip value=0>");
+    page_->KeepInForm(access_.log(), {"q", "state"});
     page_->Html("<button>{}</button></form>\n", {page_->Say(MsgPattern("Show"))});
   }
 
@@ -181,6 +177,8 @@ class PackageList {
     size_t skip = 0;
     if (!ReadNumber(page_->Asked("skip"), &skip) || skip >= chosen.size()) skip = 0;
     const bool at_first = !AsksForPackages(*page_);
+    if (!at_first)
+      page_->Paragraph(page_->Say(MsgPattern("Found: {}."), {page_->Packages(chosen.size())}));
     const size_t end =
         std::min(chosen.size(), at_first ? kPackagesAtFirst : skip + kPackagesOfPage);
     Rows(std::span(chosen).subspan(skip, end - skip));
@@ -235,7 +233,7 @@ class PackageList {
                   TitleOfPackage(*tender));
       page_->Html("<small>{}</small>",
                   {page_->Say(MsgPattern("Code {}"), {CodeOrKey(tender->Label())}) +
-                   (tender->unit.empty() ? "" : " · " + tender->unit)});
+                   (tender->units.empty() ? "" : " · " + UnitsText(*tender))});
       if (stages) StageCell(*tender);
       if (documents) page_->Html("<td class=\"n wide\">{}", {DocumentCount(*tender)});
       if (values) page_->Html("<td class=n>{}", {page_->Rupiah(tender->value)});
@@ -248,7 +246,7 @@ class PackageList {
   const LogAccess& access_;
   const LogAccess::Seen& seen_;
   HtmlPage* const page_;
-  std::vector<std::string> words_;  // that the reader has typed
+  const std::vector<std::string> words_;  // that the reader has typed
   bool by_key_ = false;
 };
 
@@ -282,10 +280,7 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
                                                 {wording.Timestamp(*access.stale_us)});
   }
   if (!access.reader.SeesAll()) {
-    std::string units;
-    for (const std::string& unit : access.reader.account->units) {
-      units += (units.empty() ? "" : "; ") + unit;
-    }
+    const std::string units = Join(access.reader.account->units, "; ");
     text = wording.Say(MsgPattern("Your work units: {}. "), {units}) + text;
   }
   return text;

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/alarms/site_contacts.h"
@@ -75,8 +76,7 @@ MsgPattern FailurePattern(const Status& failure) {
       return MsgPattern("There is no such page, or it is not among the packages that you may see.");
     case Code::kDenied: return MsgPattern("Packages are shown only after a login.");
     case Code::kInvalid:
-      return MsgPattern(
-          "Name one package, or a start that lies before the end and not in the future.");
+      return MsgPattern("Name one package. Search for the code to see which packages have it.");
     case Code::kTimeout:
       return MsgPattern(
           "The list of packages is being built. This page reloads until it is ready.");
@@ -86,16 +86,23 @@ MsgPattern FailurePattern(const Status& failure) {
   }
 }
 
-HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure) {
+HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure, const Account* account) {
   const std::map<Code, int> statuses = {
       {Code::kInvalid, 400}, {Code::kDenied, 403}, {Code::kNotFound, 404}};
-  HtmlPage page({{"lang", Parameter(query, "lang")}}, /*now=*/0);
+  // Only wrong times are shown again, so that all hidden and all missing pages look alike.
+  const bool of_times = failure.code() == Code::kInvalid && Parameter(query, "package").empty();
+  HtmlPage page(of_times ? query : HttpQuery{{"lang", Parameter(query, "lang")}}, WallUs());
   page.Head("Kembar");
   if (failure.code() == Code::kTimeout) page.ReloadSoon();
-  page.Html("<main class=login><h1>{}</h1>\n<p>", {page.Say(FailurePattern(failure))});
+  constexpr MsgPattern kTimes(
+      "Give a start that lies before the end. Neither may be in the future.");
+  page.Html("<main class=login><h1>{}</h1>\n",
+            {page.Say(of_times ? kTimes : FailurePattern(failure))});
+  if (of_times) page.TimesForm();
+  page.Html("<p>");
   page.Link("/", {{"log", Parameter(query, "log")}}, page.Say(MsgPattern("Back to the state")));
   page.Html("</p>\n");
-  HttpAnswer answer = page.End();
+  HttpAnswer answer = page.End({}, account);
   answer.status = statuses.contains(failure.code()) ? statuses.at(failure.code()) : 503;
   return answer;
 }
@@ -106,9 +113,9 @@ HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const Package
       {"/", [=](const HttpQuery& query) { return RenderStatusPage(snapshot(), query, packages); }},
       {"/package", [=](const HttpQuery& query) { return RenderPackage(snapshot(), query, lists); }},
       {"/report", [=](const HttpQuery& query) { return RenderReport(snapshot(), query, lists); }},
-      {"/guide", RenderGuide},
-      {"/runbook", RenderRunbook},
-      {"/alarm", RenderAlarm},
+      {"/guide", [](const HttpQuery& query) { return RenderGuide(query); }},
+      {"/runbook", [](const HttpQuery& query) { return RenderRunbook(query); }},
+      {"/alarm", [](const HttpQuery& query) { return RenderAlarm(query); }},
       {"/healthz", [=](const HttpQuery&) { return Health(snapshot()); }},
       {"/metrics",
        [=](const HttpQuery&) {

@@ -9,6 +9,7 @@
 // Pure, except for packages, delays and outages, which are read when a page shows them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -56,7 +57,10 @@ struct PackageReader {
   bool late = false;  // nothing is read, because the disk has not answered in time
 
   bool SeesAll() const { return account == nullptr || account->all; }
-  bool Sees(const PackageInfo& one) const { return SeesAll() || account->Sees(one.unit); }
+  bool SeesUnit(const std::string& unit) const { return SeesAll() || account->Sees(unit); }
+  bool Sees(const PackageInfo& one) const {
+    return SeesAll() || std::ranges::any_of(one.units, [&](auto& unit) { return SeesUnit(unit); });
+  }
 };
 
 // Returns the plain pages of a node by path. The HTTP server's thread calls `snapshot` for each
@@ -80,18 +84,20 @@ HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,
 // Says why something cannot be shown. The error itself could tell of other packages, so it only
 // goes to the node's log.
 MsgPattern FailurePattern(const Status& failure);
-HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure);
+// Here and below, `account` is who can log out.
+HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure,
+                         const Account* account = nullptr);
 
 // One page of docs/guide/. `query`: lang; page, its number or "move" (default: the index).
-HttpAnswer RenderGuide(const HttpQuery& query);
+HttpAnswer RenderGuide(const HttpQuery& query, const Account* account = nullptr);
 // The runbook (pages 8 to 11 of docs/guide/), so that nobody has to look for it on the day
 // of a disaster. It is compiled into the program. `query`: lang; section, a number (default: all).
-HttpAnswer RenderRunbook(const HttpQuery& query);
+HttpAnswer RenderRunbook(const HttpQuery& query, const Account* account = nullptr);
 // Adds a link to that section, if it is one.
 void LinkToRunbook(Runbook section, HtmlPage* page);
 
 // What the alarm with the id in the query means, and what to do.
-HttpAnswer RenderAlarm(const HttpQuery& query);
+HttpAnswer RenderAlarm(const HttpQuery& query, const Account* account = nullptr);
 void LinkToAlarm(const Alarm& alarm, HtmlPage* page);
 
 // Returns the page /metrics, in the text format of Prometheus.

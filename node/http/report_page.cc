@@ -10,6 +10,7 @@
 #include "node/http/takeover_news.h"
 #include "node/view/outage.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "replicator/base/time.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
@@ -53,6 +54,7 @@ class StatementWriter : PageWording {
     RETURN_IF_ERROR(options_.package.empty() ? OfOutage() : OfPackage());
     out_.language = language;
     out_.office = access_.Office();
+    out_.made = out_.office + ", " + DatedTimestamp(now_us);
     out_.origin = Say(MsgPattern("Made by Kembar {} at the site {} on {}, from the log {}."),
                       {access_.node->version, SiteName(access_.context.node),
                        DatedTimestamp(now_us), access_.log()});
@@ -79,17 +81,17 @@ class StatementWriter : PageWording {
     const TakeoverNews takeover = TakeoverNews::Of(access_, tender.package);
     if (takeover.MayLack(tender)) tender.whole_here = false;
     out_.title = Say(MsgPattern("Statement about a tender package"));
+    out_.subject = CodeOrKey(tender.Label()) + " " + tender.title;
     facts_.update({{"package", tender.package},
                    {"code", tender.Code()},
                    {"last_change", StatedTime(history.last_change_us)},
                    {"safe_until", StatedTime(verdict_.safe_until_us)}});
-    std::string codes;
-    for (const std::string& code : tender.codes) codes = code + (codes.empty() ? "" : ", ") + codes;
+    const std::string codes = Join({tender.codes.rbegin(), tender.codes.rend()}, ", ");
     const PackageVerdict state = access_.Judge(tender, SitesOfPackage(access_.context, tender));
     StatementPart about{.facts = {{Say(MsgPattern("Package")), tender.title},
                                   {Say(MsgPattern("Tender code")), codes},
                                   {Say(MsgPattern("Package code")), tender.package},
-                                  {Say(MsgPattern("Work unit")), tender.unit},
+                                  {Say(MsgPattern("Work unit")), UnitsText(tender)},
                                   {Say(MsgPattern("Value")), Rupiah(tender.value)},
                                   {Say(MsgPattern("Stage")), StageText(tender, now_us)},
                                   {Say(MsgPattern("State")), TextIn(language, state.word)}}};
@@ -129,7 +131,8 @@ class StatementWriter : PageWording {
                       {"bytes", one.file.size},
                       {"sha256", one.sha256},
                       {"fate", kEnds[static_cast<size_t>(one.file.end)]},
-                      {"ended", StatedTime(one.file.ended_us)}});
+                      {"ended", StatedTime(one.file.ended_us)},
+                      {"came_back", StatedTime(one.file.back_us.value_or(0))}});
     }
     facts_["earlier_versions"] = std::move(list);
     if (!former.empty()) out_.parts.push_back(std::move(part));
@@ -243,7 +246,7 @@ class StatementWriter : PageWording {
   }
 
   Status OfOutage() {
-    out_.title = Say(MsgPattern("Outage report"));
+    out_.title = out_.subject = Say(MsgPattern("Outage report"));
     ASSIGN_OR_RETURN(const OutageAccount recorded,
                      access_.node->outages->Of(*access_.node, access_.log(), /*since_us=*/0));
     ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage(recorded.outages));
@@ -441,11 +444,11 @@ class StatementWriter : PageWording {
     for (const TenderInfo* tender : tenders) {
       stake.Add(*tender);
       auto& row = part.rows.emplace_back(std::vector{CodeOrKey(tender->Label()), tender->title,
-                                                     tender->unit, Rupiah(tender->value)});
+                                                     UnitsText(*tender), Rupiah(tender->value)});
       list.push_back({{"package", tender->package},
                       {"code", tender->Code()},
                       {"title", tender->title},
-                      {"unit", tender->unit},
+                      {"unit", UnitsText(*tender)},
                       {"value", tender->value}});
       if (!staged) continue;
       // Not null: a tender that was open during the outage has a stage that ends after its start.
@@ -524,42 +527,33 @@ Result<int64_t> TimeOfField(std::string text) {
 
 // What stands above a statement on the screen.
 std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
-  const HtmlPage page(query, access.node->wall_us);
-  const auto with = [&query](const char* name, const char* value) {
+  HtmlPage page(query, access.node->wall_us);
+  const auto link_with = [&](const char* name, const char* value, const std::string& text) {
     HttpQuery other = query;
     other.erase(name);
     other.emplace(name, value);
-    return PageUrl("report", other);
-  };
-  const auto html = [](std::string_view text, std::vector<std::string> values) {
-    for (std::string& value : values) value = EscapeHtml(value);
-    return Fill(text, values);
+    page.Link("report", other, text);
   };
   const std::string package = page.Asked("package");
   const bool english = page.language == Language::kEnglish;
-  // The plain server allows no script at all.
-  std::string out =
-      access.reader.account != nullptr
-          ? html(R"(<aside><nav><button onclick="{}">{}</button>)",
-                 {kPrintScript, page.Say(MsgPattern("Print"))})
-          : html("<aside><nav>{}", {page.Say(MsgPattern("Print this with your browser."))});
-  out += html(
-      R"(<a href="{}">{}</a><a href="{}">{}</a><a href="{}">{}</a></nav>)",
-      {page.Url(package.empty() ? "./" : "package", {{"log", access.log()}, {"package", package}}),
-       page.Say(MsgPattern("Back")), with("format", "markdown"),
-       page.Say(MsgPattern("Download as Markdown")), with("lang", english ? "id" : "en"),
-       english ? "Bahasa Indonesia" : "English"});
-  if (!package.empty()) return out + "</aside>\n";
-  return out +
-         html(R"(<details><summary>{}</summary><form>)"
-              R"(<label>{}<input type=datetime-local name=from value="{}">)"
-              R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
-              R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
-              "<button>{}</button></form></details></aside>\n",
-              {page.Say(MsgPattern("Give the times yourself")),
-               page.Say(MsgPattern("Start ({})"), {FormatTime(page.now_us, "%Z")}),
-               page.Asked("from"), page.Say(MsgPattern("End")), page.Asked("to"), access.log(),
-               english ? "en" : "id", page.Say(MsgPattern("Show"))});
+  page.Html("<aside><nav>");
+  if (access.reader.account != nullptr) {
+    page.Html(R"(<button onclick="{}">{}</button>)", {kPrintScript, page.Say(MsgPattern("Print"))});
+  } else {  // the plain server allows no script at all
+    page.Html("{}", {page.Say(MsgPattern("Print this with your browser."))});
+  }
+  page.Link(package.empty() ? "./" : "package", {{"log", access.log()}, {"package", package}},
+            page.Say(MsgPattern("Back")));
+  link_with("format", "markdown", page.Say(MsgPattern("Download as Markdown")));
+  link_with("lang", english ? "id" : "en", english ? "Bahasa Indonesia" : "English");
+  page.LogoutButton(access.reader.account);
+  page.Html("</nav>");
+  if (package.empty()) {
+    page.BeginDetails(page.Say(MsgPattern("Give the times yourself")));
+    page.TimesForm();
+    page.EndDetails();
+  }
+  return page.html() + "</aside>\n";
 }
 
 Result<HttpAnswer> WriteReport(const NodeSnapshot& snapshot, const HttpQuery& query,
@@ -586,7 +580,7 @@ Result<PrintedStatement> MakeStatement(const LogAccess& access, const StatementO
 HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,
                         const PackageReader& packages) {
   Result<HttpAnswer> report = WriteReport(snapshot, query, packages);
-  return report.ok() ? *std::move(report) : RenderFailure(query, report.status());
+  return report.ok() ? *std::move(report) : RenderFailure(query, report.status(), packages.account);
 }
 
 }  // namespace kembar

@@ -47,7 +47,7 @@ void WriteContents(const std::vector<NumberedSection>& sections, HtmlPage* page)
 
 }  // namespace
 
-HttpAnswer RenderGuide(const HttpQuery& query) {
+HttpAnswer RenderGuide(const HttpQuery& query, const Account* account) {
   HtmlPage page(query, /*now=*/0);
   ManualWriter writer(ManualWriter::Edition::kGuide, &page);
   const ManualPage* const asked = FindManualPage(page.Asked("page"));
@@ -64,12 +64,12 @@ HttpAnswer RenderGuide(const HttpQuery& query) {
   }
   writer.Text(sections.front().body);
   for (size_t i = 1; i < sections.size(); ++i) writer.Section(sections[i]);
-  HttpAnswer answer = writer.End();
+  HttpAnswer answer = writer.End(account);
   if (asked == nullptr) answer.status = 404;
   return answer;
 }
 
-HttpAnswer RenderRunbook(const HttpQuery& query) {
+HttpAnswer RenderRunbook(const HttpQuery& query, const Account* account) {
   HtmlPage page(query, /*now=*/0);
   ManualWriter writer(ManualWriter::Edition::kRunbook, &page);
   const std::string asked = page.Asked("section"), title = page.Say(MsgPattern("Runbook"));
@@ -84,7 +84,7 @@ HttpAnswer RenderRunbook(const HttpQuery& query) {
   for (const auto& [number, section] : sections) {
     if (asked.empty() || asked == std::to_string(number)) writer.Section(section);
   }
-  return writer.End();
+  return writer.End(account);
 }
 
 void LinkToRunbook(Runbook section, HtmlPage* page) {

@@ -2,6 +2,7 @@
 #include "node/http/statement.h"
 
 #include <algorithm>
+#include <format>
 
 #include "node/http/html.h"
 #include "replicator/base/escape.h"
@@ -14,7 +15,7 @@ constexpr MsgPattern kSignedAt = MsgPattern("Place and date:");
 constexpr MsgPattern kSignedBy = MsgPattern("Name, office and signature:");
 
 constexpr std::string_view kPaperStyle = R"(
-@page{size:A4;margin:18mm 18mm 20mm}
+@page{size:A4;margin:18mm 18mm 20mm;font:8.5pt Georgia,"Liberation Serif",serif}
 *{box-sizing:border-box}
 body{max-width:190mm;margin:auto;padding:1rem;background:#fff;color:#000;
 font:11pt/1.4 Georgia,"Liberation Serif",serif;font-variant-numeric:lining-nums tabular-nums;
@@ -28,11 +29,12 @@ table{width:100%;border-collapse:collapse;margin:.6em 0;font-size:9.5pt}
 th,td{text-align:left;vertical-align:top;padding:.3em .7em .3em 0}th{overflow-wrap:normal}
 th:last-child,td:last-child{padding-right:0}thead{border-bottom:1.5px solid}
 tbody{border-bottom:.5px solid #777;break-inside:avoid}.n{text-align:right;white-space:nowrap}
-.short{overflow-wrap:normal}.hash td{padding-top:0}
+.short{overflow-wrap:normal}.short:first-child{min-width:7em}.hash td{padding-top:0}
 code{font:8.5pt "Liberation Mono",monospace}
-.signing{display:flex;flex-wrap:wrap;gap:1em 3em;margin-top:2em;break-inside:avoid}
+.signing{display:flex;flex-wrap:wrap;gap:1em 3em;margin-top:2em;break-inside:avoid;
+break-before:avoid}
 .signing p{flex:1 1 14em;height:6em;border-bottom:1px solid}
-footer{margin-top:1.5em;font-size:8.5pt;break-before:avoid}
+footer{margin-top:1.5em;font-size:8.5pt;break-before:avoid;break-inside:avoid}
 aside{font:1rem/1.5 system-ui,sans-serif;border-bottom:1px solid #d5dbe1;margin-bottom:1.5rem}
 aside summary{margin-bottom:1rem;cursor:pointer}
 aside a,aside summary{color:#174f8c}aside nav,aside form{display:flex;flex-wrap:wrap;
@@ -40,6 +42,7 @@ gap:.5rem 1.25rem;align-items:center;margin-bottom:1rem}aside form{align-items:e
 aside input{display:block}
 aside button,aside input{font:inherit;min-height:2.75rem;padding:.4rem .9rem}
 aside button{color:#fff;background:#174f8c;border:0;border-radius:.25rem}
+aside nav>form{margin:0 0 0 auto}aside nav>form>*{color:#174f8c;background:none;border:1px solid}
 @media screen and (max-width:40rem){dl,table,tbody,tr{display:block}dd{margin-bottom:.4em}
 thead{display:none}tbody{padding:.4em 0}td,.n{display:block;padding:0;text-align:left}
 td::before{content:attr(data-name);color:#444}.short{overflow-wrap:anywhere}}
@@ -122,6 +125,23 @@ std::string PaperTable(const StatementPart& part) {
   return out + "</table>\n";
 }
 
+// A string of CSS that fits a margin.
+std::string MarginText(const std::string& text) {
+  const std::string line = PlainLine(text), head = std::format("{:.160}", line);
+  std::string out;
+  for (const char c : head)
+    out += std::string_view("\"\\<>").contains(c) ? std::format("\\{:x} ", int{c}) : std::string{c};
+  return "\"" + out + (head == line ? "\"" : "…\"");
+}
+
+// The margins of each sheet name the statement, so that no sheet fits another one.
+std::string SheetStyle(const PrintedStatement& statement, const PageWording& wording) {
+  return std::format(
+      R"(@page{{@top-left{{content:{}}}@bottom-left{{content:{}}}@bottom-right{{content:"{}"}}}})",
+      MarginText(statement.subject), MarginText(statement.made),
+      wording.Say(MsgPattern("Page {} of {}"), {"\" counter(page) \"", "\" counter(pages) \""}));
+}
+
 }  // namespace
 
 std::string StatementMarkdown(const PrintedStatement& statement) {
@@ -146,33 +166,24 @@ std::string StatementMarkdown(const PrintedStatement& statement) {
 }
 
 std::string StatementHtml(const PrintedStatement& statement, std::string_view controls) {
-  std::string out;
-  const auto add = [&out](std::string_view html, std::vector<std::string> texts) {
-    for (std::string& text : texts) text = EscapeHtml(text);
-    out += Fill(html, texts);
-  };
-  const auto say = [&statement](const MsgPattern& pattern) {
-    return std::string(PatternIn(statement.language, pattern));
-  };
-  add("<!doctype html>\n<html lang={}><head><meta charset=utf-8><title>{}</title>"
-      R"(<meta name=viewport content="width=device-width,initial-scale=1">)",
-      {statement.language == Language::kEnglish ? "en" : "id", statement.title});
-  out += "<style>" + std::string(kPaperStyle) + "</style></head><body>\n" + std::string(controls);
-  add("<header>{}<h1>{}</h1>{} ____________________</header>\n<main>\n",
-      {statement.office, statement.title, say(kStatementNumber)});
+  HtmlPage page({{"lang", statement.language == Language::kEnglish ? "en" : "id"}}, /*now=*/0);
+  page.Head(statement.subject, std::string(kPaperStyle) + SheetStyle(statement, page));
+  page.Trusted(controls);
+  page.Html("<header>{}<h1>{}</h1>{} ____________________</header>\n<main>\n",
+            {statement.office, statement.title, page.Say(kStatementNumber)});
   for (const StatementPart& part : statement.parts) {
-    if (!part.heading.empty()) add("<h2>{}</h2>\n", {part.heading});
-    if (!part.facts.empty()) out += "<dl>";
-    for (const auto& [name, value] : part.facts) add("<dt>{}<dd>{}\n", {name, value});
-    if (!part.facts.empty()) out += "</dl>\n";
+    if (!part.heading.empty()) page.Html("<h2>{}</h2>\n", {part.heading});
+    if (!part.facts.empty()) page.Html("<dl>");
+    for (const auto& [name, value] : part.facts) page.Html("<dt>{}<dd>{}\n", {name, value});
+    if (!part.facts.empty()) page.Html("</dl>\n");
     for (const std::string& text : part.paragraphs) {
-      if (!text.empty()) add("<p>{}</p>\n", {text});
+      if (!text.empty()) page.Html("<p>{}</p>\n", {text});
     }
-    if (!part.rows.empty()) out += PaperTable(part);
+    if (!part.rows.empty()) page.Trusted(PaperTable(part));
   }
-  add("<div class=signing><p>{}</p><p>{}</p></div>\n</main>\n<footer>{}</footer></body></html>\n",
-      {say(kSignedAt), say(kSignedBy), statement.origin});
-  return out;
+  page.Html("<div class=signing><p>{}</p><p>{}</p></div>\n</main>\n<footer>{}</footer>",
+            {page.Say(kSignedAt), page.Say(kSignedBy), statement.origin});
+  return page.html() + "</body></html>\n";
 }
 
 }  // namespace kembar

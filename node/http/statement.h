@@ -30,6 +30,7 @@ struct PrintedStatement {
   Language language = Language::kEnglish;
   std::string title;
   std::string office;
+  std::string subject, made;  // for each sheet: what it is about, and by whom and when it was made
   std::vector<StatementPart> parts;
   std::string origin;  // from which site and records it was made, and when
   std::string facts;   // what it says, as a JSON object

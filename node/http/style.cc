@@ -50,7 +50,7 @@ align-items:center}
 .next .alarms p{flex:0 0 100%;margin:0}
 .steps{margin:.25rem 0;padding-left:1.5rem}
 .steps pre{margin:.2rem 0;padding:.25rem .75rem;border-left:3px solid var(--link);font-weight:600}
-.alarms{list-style:none;padding:0}[href^=tel]{font-weight:600;white-space:nowrap}
+.alarms{list-style:none;padding:0}
 .state{color:var(--c);font-weight:600}.state.ok,.state.neutral{font-weight:400}
 svg{width:1em;height:1em;margin-right:.4em;vertical-align:-.1em;fill:var(--c)}
 td .state,li .state{display:flex}td svg,li svg{flex:none;margin-top:.25em}
@@ -95,7 +95,8 @@ border-bottom:1px solid var(--rule);white-space:nowrap}
 .grid a.bad{background:var(--full);color:#fff}.grid a.bad .state{--c:#fff}
 
 form,nav{display:flex;flex-wrap:wrap;gap:.5rem .75rem;align-items:end;margin:.75rem 0}
-nav{gap:.25rem 1.25rem}label{flex:1 1 9rem;min-width:0}.part label{max-width:20rem}
+nav{gap:.25rem 1.25rem}label{flex:1 1 9rem;min-width:0}.part label{flex-basis:12.5rem;
+max-width:20rem}
 input,select,button,.button{font:1rem/1.5 system-ui,sans-serif;padding:.5rem .75rem;
 min-height:2.75rem;color:var(--ink);background:var(--bg);border:1px solid var(--dim);
 border-radius:.25rem}label>*{display:block;width:100%}
@@ -129,7 +130,7 @@ details:has(.evidence){animation:stale 0s 60s forwards}@keyframes stale{to{--ok:
 .sites{gap:.5rem}.sites div>svg{display:none}
 table,tbody{display:block}tr{display:flex;flex-wrap:wrap;justify-content:space-between;gap:0 1rem;
 border-bottom:1px solid var(--rule);padding:.5rem 0}td,th{border:0;padding:0}
-td:first-child,.stage{flex:1 0 100%}.stage small{display:inline;margin-left:.5em}
+td:first-child,.stage{flex:1 0 100%}
 thead,.wide,td:empty{display:none}
 td:not(:first-child){overflow-wrap:anywhere}td[data-name]::before{content:attr(data-name) " "}
 .runbook thead{display:block}.runbook tr>:first-child{font-weight:600}

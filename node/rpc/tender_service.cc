@@ -36,7 +36,8 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_package(ReadableText(in.package));
   out->set_title(ReadableText(in.title));
   out->set_value(ReadableText(in.value));
-  out->set_unit(ReadableText(in.unit));
+  out->set_unit(ReadableText(UnitsText(in)));
+  for (const std::string& unit : in.units) out->add_units(ReadableText(unit));
   out->set_regrouped(in.regrouped);
   out->set_items(in.items);
   out->set_documents(in.documents);
@@ -174,7 +175,7 @@ class TenderService final : public v1::Tender::Service {
         out->set_found(request->find());
         if (request->with_codes()) AddTenderCodes(*tender, request->deadlines_since_us(), out);
         return answers.Added(package.package.size() + package.title.size() + package.value.size() +
-                             package.unit.size());
+                             out->unit().size());
       };
       return VisitChosen(*call, *request, scope, add);
     });
@@ -347,7 +348,9 @@ class TenderService final : public v1::Tender::Service {
       ASSIGN_OR_RETURN(all, StoredTenders(context, settings, go_on));
     }
     if (!all && !request.find() && !request.with_codes()) {
-      const auto plain = [&each](const PackageInfo& package) { return each(package, nullptr); };
+      const auto plain = [&](const PackageInfo& one) {
+        return !search.Selects(one) || each(one, nullptr);
+      };
       if (search.IsForAll()) return ForEachPackage(store_, scope, plain);
       ASSIGN_OR_RETURN(const PackageNames names, SearchPackages(store_, scope, search));
       return ForPackages(store_, scope, names, plain);

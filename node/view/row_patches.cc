@@ -26,14 +26,13 @@ void RowPatches::Add(const RecordView& record) {
   Patch& patch = known->second;
   patch.plain = patch.plain && record.kind == RecordKind::kPut &&
                 record.item.starts_with(kRowPrefix) && record.documents.empty() &&
-                !IsIgnored(record);
+                record.unit.empty() && !IsIgnored(record);
   if (patch.plain) {
     if (patch.rows.emplace(record.item).second) ++entries_;
     patch.last_index = record.index;
     patch.last_time_us = RecordTime(record);
     if (!record.title.empty()) patch.title = record.title;
     if (!record.value.empty()) patch.value = record.value;
-    if (!record.unit.empty()) patch.unit = record.unit;
   }
   if (entries_ > kPatchEntriesMax) patches_.clear();
 }
@@ -66,15 +65,14 @@ Result<bool> RowPatches::Apply(const Store& store, const std::string& log, uint6
     }
     const Result<ItemVersion> old = FindItem(store, log, after, summary->package, row);
     if (old.status().code() != Code::kNotFound) RETURN_IF_ERROR(old.status());
-    // The old version named a document, so the package's needs may change.
-    if (old.ok() && old->refers) return false;
+    // The package's needs or its work units may change.
+    if (old.ok() && (old->refers || !old->unit.empty())) return false;
     if (!old.ok() || old->kind != RecordKind::kPut) ++summary->items;
   }
   summary->last_index = patch.last_index;
   summary->last_time_us = patch.last_time_us;
   if (!patch.title.empty()) summary->title = patch.title;
   if (!patch.value.empty()) summary->value = patch.value;
-  if (!patch.unit.empty()) summary->unit = patch.unit;
   return true;
 }
 

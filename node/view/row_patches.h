@@ -2,9 +2,9 @@
 // row_patches.h — applies new versions of rows to the summary of their package, so that its other
 // items need not be read again.
 //
-// That is certain only for a plain row: it is put, names no document in its old or new version,
-// and gives no tender code and no stage. Such a row can change only the package's attributes, its
-// last record, its number of items and its row keys. Everything else needs SummarizeTenders.
+// That is certain only for a plain row: it is put, names no document and no work unit in its old or
+// new version, and gives no tender code and no stage. Such a row can change only the package's
+// title, value, last record, number of items and row keys. Everything else needs SummarizeTenders.
 //
 // Memory: about 100 bytes for each row, and at most 5 MB.
 //
@@ -42,7 +42,7 @@ class RowPatches {
     std::set<std::string, std::less<>> rows;
     uint64_t last_index = 0;
     int64_t last_time_us = 0;
-    std::string title, value, unit;  // the last that were stated
+    std::string title, value;  // the last that were stated
   };
 
   std::map<std::string, Patch, std::less<>> patches_;  // by package

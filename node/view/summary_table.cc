@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/view/summary_table.h"
 
+#include <ranges>
 #include <utility>
 #include <vector>
 
 #include "node/service/log.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/join.h"
 
 namespace kembar {
 namespace {
@@ -17,6 +19,7 @@ constexpr char kSummaryHeaderKey[] = "h";
 constexpr char kSummaryKeyPrefix[] = "p";
 constexpr char kRowKeysKeyPrefix[] = "r";
 constexpr size_t kSummaryWriteBytes = size_t{1} << 20;
+constexpr std::string_view kBetweenNames = "\xff";  // no UTF-8 has it
 
 // The two codecs have the same methods, so that one list of fields serves both.
 class SummaryEncoder {
@@ -27,6 +30,7 @@ class SummaryEncoder {
   }
   void Id(NameId id) { out_.U64(id); }
   void Text(const std::string& text) { out_.Str(text); }
+  void Names(const std::vector<std::string>& names) { out_.Str(Join(names, kBetweenNames)); }
   void Hash(const Digest& digest) { out_.Raw(AsBytes(digest)); }
   template <class T, class Each>
   void List(const std::vector<T>& list, const Each& each) {
@@ -48,6 +52,10 @@ class SummaryDecoder {
   }
   void Id(NameId& id) { id = in.U64(); }
   void Text(std::string& text) { text = in.Str(); }
+  void Names(std::vector<std::string>& names) {
+    for (const auto name : std::views::split(in.Str(), kBetweenNames))
+      names.emplace_back(std::string_view(name));
+  }
   void Hash(Digest& digest) {
     const std::string_view raw = in.Raw(sizeof digest);
     if (in.ok()) digest = DigestFromBytes(raw);
@@ -65,7 +73,8 @@ class SummaryDecoder {
 template <class Codec, class Summary>
 void CodeSummary(Codec& codec, Summary& summary) {
   const auto text = [&codec](auto& one) { codec.Text(one); };
-  for (auto* one : {&summary.package, &summary.title, &summary.value, &summary.unit}) text(*one);
+  for (auto* one : {&summary.package, &summary.title, &summary.value}) text(*one);
+  codec.Names(summary.units);
   for (auto* one : {&summary.items, &summary.last_index, &summary.attachments_to})
     codec.Number(*one);
   codec.Number(summary.last_time_us);

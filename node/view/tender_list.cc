@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <map>
-#include <sstream>
 #include <utility>
 
 #include "node/service/log.h"
@@ -254,7 +253,7 @@ bool PackageSearch::Selects(const PackageInfo& package) const {
   if (!names.empty() && !names.contains(package.package)) return false;
   return HasCodeOf(*this, package.package) &&
          (text.empty() || HasTextOf(*this, package.package) || HasTextOf(*this, package.title) ||
-          HasTextOf(*this, package.unit));
+          HasTextOf(*this, UnitsText(package)));
 }
 
 Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& scope,
@@ -269,6 +268,7 @@ Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& sc
       found.insert(name);
       return Visit::kNextPackage;
     }
+    if (version.item == kUnitItem) return Visit::kNext;  // an older statement may still hold
     // The index lists a package's title and unit before its items, so the first item ends the
     // search.
     return version.item.starts_with(kAttributeMark) ? Visit::kNextItem : Visit::kNextPackage;
@@ -281,6 +281,11 @@ Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& sc
   for (const std::string& name : search.names) {
     range.package = name;
     if (!name.empty()) RETURN_IF_ERROR(store.VisitItems(scope.log, range, check_version));
+  }
+  if (!search.text.empty()) {
+    const ItemRange units{
+        .item_prefix = std::string(kUnitItem), .as_of = scope.as_of, .attributes = true};
+    RETURN_IF_ERROR(store.VisitItems(scope.log, units, check_version));
   }
   found.erase(kNoPackage);
   return found;
@@ -329,18 +334,14 @@ Result<std::vector<const TenderInfo*>> TendersWithKey(const LogReadContext& cont
 Result<FoundTenders> FindTenders(const LogReadContext& context,
                                  const std::vector<const TenderInfo*>& among,
                                  const std::string& typed, const std::function<bool()>& go_on) {
-  std::vector<std::string> words;
-  std::istringstream stream(typed);
-  for (std::string word; stream >> word;) words.push_back(ReadableText(word));
+  const std::vector<std::string> words = SearchWords(ReadableText(typed));
   FoundTenders found{.tenders = among};
   if (words.empty()) return found;
   std::erase_if(found.tenders, [&words](const TenderInfo* one) {
-    std::string text = one->package + " " + one->title + " " + one->unit;
+    std::string text = one->package + " " + one->title + " " + UnitsText(*one);
     for (const std::string& code : one->codes) text += " " + code;
     for (const std::string& code : one->former_codes) text += " " + code;
-    text = ReadableText(text);
-    return !std::ranges::all_of(
-        words, [&text](const std::string& word) { return ContainsInAnyCase(text, word); });
+    return !HasAllWords(ReadableText(text), words);
   });
   if (!found.tenders.empty() || words.size() > 1) return found;
   ASSIGN_OR_RETURN(found.tenders, TendersWithKey(context, among, words.front(), go_on));

@@ -37,15 +37,15 @@ Status VerifySummaries(const LogReadContext& context, const std::function<bool()
 
 // Selects packages by their names and statements. An empty field sets no condition.
 struct PackageSearch {
-  std::string text;  // a part of the name, the title or the unit, in upper or lower case
+  std::string text;  // a part of the name, the title or a unit, in upper or lower case
   std::string code;  // the name, or what follows a slash in it
   PackageNames names;
 
   bool IsForAll() const { return text.empty() && code.empty() && names.empty(); }
   bool Selects(const PackageInfo& package) const;
 };
-// For a record that the stored summaries do not cover. It reads no package's items. It finds those
-// that are gone only with `scope.with_gone`.
+// The packages that the search may select, for a record that the stored summaries do not cover. It
+// reads no package's items. It finds those that are gone only with `scope.with_gone`.
 Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& scope,
                                     const PackageSearch& search);
 
@@ -60,7 +60,7 @@ struct FoundTenders {
   std::vector<const TenderInfo*> tenders;
   bool by_key = false;  // none has the words, so these come from TendersWithKey
 };
-// The search of the page and of `package find`. Each word must be in the name, the title, the unit
+// The search of the page and of `package find`. Each word must be in the name, the title, a unit
 // or a code. Packages outside `among` have no effect on the answer.
 Result<FoundTenders> FindTenders(const LogReadContext& context,
                                  const std::vector<const TenderInfo*>& among,

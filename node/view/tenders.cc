@@ -9,6 +9,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/join.h"
 #include "replicator/base/json.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
@@ -129,8 +130,8 @@ Result<PageSettings> SettingsOfSummaries(const LogReadContext& context) {
 
 PackageLabel TenderInfo::Label(int64_t time_us) const {
   const TenderStage* const stage = deleted ? nullptr : StageAt(time_us);
-  return {package, codes.empty() ? "" : codes.back(),     title,
-          unit,    stage == nullptr ? 0 : stage->ends_us, value};
+  return {package,          codes.empty() ? "" : codes.back(),     title,
+          UnitsText(*this), stage == nullptr ? 0 : stage->ends_us, value};
 }
 
 std::string TenderInfo::Code() const {
@@ -170,6 +171,8 @@ void CountAndValue::Add(const PackageInfo& package) {
   if (IsDecimal(package.value)) value = AddDecimals(value, package.value);
   if (!IsKnownValue(package.value)) ++without_value;
 }
+
+std::string UnitsText(const PackageInfo& package) { return Join(package.units, "; "); }
 
 bool IsKnownValue(const std::string& value) {
   return IsDecimal(value) && CompareDecimals(value, "0") != 0;

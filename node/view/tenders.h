@@ -71,6 +71,8 @@ struct CountAndValue {
 
   void Add(const PackageInfo& package);
 };
+// The work units of a package in one text.
+std::string UnitsText(const PackageInfo& package);
 // Applications write 0 for a value that nobody has entered yet.
 bool IsKnownValue(const std::string& value);
 

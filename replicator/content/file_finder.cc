@@ -55,7 +55,8 @@ Result<bool> HasDocumentAssignedByPath(const Store& store, const std::string& lo
   return found;
 }
 
-// Empty if the log has none.
+}  // namespace
+
 Result<std::string> NewestMappingText(const Store& store, const std::string& log, uint64_t as_of) {
   uint64_t newest = 0;
   const ItemRange range{
@@ -67,8 +68,6 @@ Result<std::string> NewestMappingText(const Store& store, const std::string& log
   ASSIGN_OR_RETURN(Record record, ReadRecordOrEmpty(store, log, newest));
   return std::move(record.payload);
 }
-
-}  // namespace
 
 Status PickPayloads(const Store& store, const std::string& log, std::span<const uint64_t> indices,
                     const EachPayload& each) {

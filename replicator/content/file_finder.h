@@ -66,6 +66,9 @@ struct AbsentFile {
   uint64_t deletion = 0;  // 0: the log never had it
 };
 
+// Empty if the log has none.
+Result<std::string> NewestMappingText(const Store& store, const std::string& log, uint64_t as_of);
+
 // Reads the payloads of these records, which are ascending. `payload` is null if one is damaged.
 using EachPayload = std::function<void(size_t position, const std::string_view* payload)>;
 Status PickPayloads(const Store& store, const std::string& log, std::span<const uint64_t> indices,

@@ -136,7 +136,10 @@ class HistoryReader {
       const proof::Link* const link = LastLinkTo(put, links);
       if (link == nullptr) continue;
       RETURN_IF_ERROR(Add(put));
-      if (first == nullptr) first = &put;
+      if (first == nullptr) {
+        first = &put;
+        RETURN_IF_ERROR(NoteReturn(put));
+      }
       const uint64_t end = links_.lives.at(put.index).to;
       if (end == proof::kNoEnd && link->period.to == proof::kNoEnd) continue;
       FormerFile former{.item = put.item, .end = FormerFile::End::kDetached};
@@ -160,6 +163,19 @@ class HistoryReader {
       former.ended_us = ending.time_us;
       former.newest = versions.back().index;
       RETURN_IF_ERROR(AddFormer(*std::exchange(first, nullptr), *link, std::move(former)));
+    }
+    return {};
+  }
+
+  // `put` may bring back a content that its file has lost.
+  Status NoteReturn(const ItemVersion& put) {
+    std::vector<FormerFile>& former = history_.former;
+    if (former.empty() || former.back().item != put.item) return {};
+    ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store_, log_, put.index));
+    const Result<Document> document = DecodeDocument(record.payload);
+    for (auto one = former.rbegin(); one != former.rend() && one->item == put.item; ++one) {
+      if (document.ok() && one->sha256 == document->sha256 && !one->back_us)
+        one->back_us = put.time_us;
     }
     return {};
   }

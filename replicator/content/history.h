@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,7 @@
 
 namespace kembar {
 
-// A content that a file of the package has had, and has no longer.
+// A content that a file of the package has had, and has lost.
 struct FormerFile {
   enum class End : uint8_t { kReplaced, kDeleted, kDetached };
   std::string item;
@@ -29,6 +30,7 @@ struct FormerFile {
   Digest sha256 = {};  // all zero if its record is damaged
   End end = End::kReplaced;
   int64_t ended_us = 0;
+  std::optional<int64_t> back_us = {};  // when the file got this content again
   uint64_t newest = 0;  // the newest record of that file
   bool shared = false;  // it, or a row that names it, is recorded in another package
 };

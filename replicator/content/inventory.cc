@@ -159,7 +159,7 @@ Result<PackageInfo> PackageJudge::Of(const PackageSummary& summary) {
   ASSIGN_OR_RETURN(PackageInfo package, Of(summary.package, summary));
   package.title = summary.title;
   package.value = summary.value;
-  package.unit = summary.unit;
+  package.units = summary.units;
   return package;
 }
 

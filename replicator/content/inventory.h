@@ -3,10 +3,11 @@
 // sites hold it too. It judges the summaries of packages (package_summary.h). The functions here
 // compute those from the item index; node/view/summary_table.h keeps them.
 //
-// A package's title, value and unit are the latest that any of its records stated up to the index
-// that is asked for. Its items are those whose latest version is not a deletion. If all items are
-// deleted, ForEachPackage omits the package. FindPackage still shows it, with 0 items, because its
-// history remains. Records of "-" belong to no package.
+// A package's title and value are the latest that any of its records stated up to the index that
+// is asked for. So is its work unit, unless its rows name several (PackageSummarizer::FindUnits).
+// Its items are those whose latest version is not a deletion. If all items are deleted,
+// ForEachPackage omits the package. FindPackage still shows it, with 0 items, because its history
+// remains. Records of "-" belong to no package.
 //
 // Documents are counted separately (docs/internals/operating-rules.md). A package needs its own
 // documents, those that its rows name, and those that the numbers in its rows lead to
@@ -50,7 +51,7 @@ struct PackageInfo {
   std::string package;
   std::string title;
   std::string value;
-  std::string unit;
+  std::vector<std::string> units;  // sorted
   uint64_t items = 0;              // without documents
   uint64_t documents = 0;          // needed documents that the log has
   uint64_t missing_documents = 0;  // needed documents that are missing or not whole here
@@ -147,7 +148,7 @@ class PackageJudge {
   ~PackageJudge();
 
   Result<PackageInfo> Of(const PackageSummary& summary);
-  // The same without a title, a value and a unit.
+  // The same without a title, a value and units.
   Result<PackageInfo> Of(const std::string& name, const PackageContents& summary);
   // For each of `summary.flawed`, whether the file is still on its way.
   Result<std::vector<bool>> Arriving(const std::string& name, const PackageContents& summary);

@@ -53,7 +53,8 @@ struct PackageContents {
 
 struct PackageSummary : PackageContents {
   std::string package;
-  std::string title = {}, value = {}, unit = {};
+  std::string title = {}, value = {};
+  std::vector<std::string> units = {};  // sorted
 };
 
 // What holds for all packages of a log.

@@ -2,8 +2,10 @@
 #include "replicator/content/summarizer.h"
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
 
+#include "replicator/base/json.h"
 #include "replicator/content/record_or_empty.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
@@ -11,6 +13,24 @@
 #include "replicator/schema/other_data.h"
 
 namespace kembar {
+namespace {
+
+// The RowPrefix of each table whose rule has the key `unit`. In the log, a rule has one line for
+// each key, in alphabetical order, and its values are JSON.
+std::set<std::string> TablesWithUnits(const std::string& mapping) {
+  std::set<std::string> prefixes;
+  std::istringstream lines(mapping);
+  nlohmann::json table;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("table = ")) table = ParseJson(line.substr(line.find('=') + 1));
+    if (!line.starts_with("unit = ") || line == R"(unit = "")" || !table.is_string()) continue;
+    const Result<TableName> name = ParseTableName(table.get<std::string>());
+    if (name.ok()) prefixes.insert(RowPrefix(*name));
+  }
+  return prefixes;
+}
+
+}  // namespace
 
 // In a large log, it takes many look-ups to cost as much as a reading of all files.
 PackageSummarizer::PackageSummarizer(const Store& store, SummarizerOptions options)
@@ -77,7 +97,8 @@ void PackageSummarizer::Add(const ItemVersion& version, PackageSummary* summary)
   } else if (version.item == kValueItem) {
     summary->value = version.value;
   } else if (version.item == kUnitItem) {
-    summary->unit = version.unit;
+    summary->units = {version.unit};
+    state_.unit_stated_by = version.index;
   } else if (version.item.starts_with(kAttributeMark)) {  // the newest deletion of some kind
     state_.deletions[version.item] = version.index;
     state_.had_rows = state_.had_rows || version.item != kDeletedOtherItem;
@@ -85,6 +106,7 @@ void PackageSummarizer::Add(const ItemVersion& version, PackageSummary* summary)
   } else {
     summary->gone = false;
     summary->captured = summary->captured || version.item.starts_with(kRowPrefix);
+    if (!version.unit.empty()) state_.units.insert(version.unit);
     if (IsDocument(version.item)) {
       Need({{.document = IdOfName(version.item), .index = version.index}, version.item});
     } else {
@@ -123,6 +145,7 @@ Status PackageSummarizer::Finish(PackageSummary* summary) {
   if (summary->deleted) {
     ASSIGN_OR_RETURN(summary->regrouped, IsRegrouped(summary->package));
   }
+  RETURN_IF_ERROR(FindUnits(summary));
   RETURN_IF_ERROR(FindNamed(summary));
   if (summary->captured) RETURN_IF_ERROR(FollowRows(summary));
   for (const PackageNeed& need : state_.needs) {
@@ -177,6 +200,34 @@ Result<bool> PackageSummarizer::IsRegrouped(const std::string& package) {
   ASSIGN_OR_RETURN(const Rewrites::Fate fate, rewrites_.FateOf(last));
   // The own row may have changed as it moved. Any other item proves a move only if it is unchanged.
   return titled ? fate != Rewrites::Fate::kDeleted : fate == Rewrites::Fate::kRewritten;
+}
+
+// A package belongs to each work unit that one of its rows names. If none does any more, it keeps
+// those that they have named last. A table that has lost the key `unit` in the mapping keeps its
+// old statements, and these must give nobody access. So only the tables count that have this key,
+// and that of the last statement.
+Status PackageSummarizer::FindUnits(PackageSummary* summary) {
+  if (std::ranges::equal(state_.units, summary->units)) return {};  // all agree with the last one
+  ASSIGN_OR_RETURN(const Record last,
+                   ReadRecordOrEmpty(store_, options_.log, state_.unit_stated_by));
+  if (!IsRowItem(last.item)) return {};
+  ASSIGN_OR_RETURN(const auto mapping, NewestMappingText(store_, options_.log, options_.as_of));
+  std::set<std::string> tables = TablesWithUnits(mapping);
+  tables.insert(RowPrefix(ParseItem(last.item).table));
+  std::map<int64_t, std::set<std::string>> by_end;
+  ItemVersion newer;
+  const auto visit = [&](const ItemVersion& version) {
+    const int64_t end_us = newer.item == version.item ? newer.time_us : INT64_MAX;
+    newer = version;
+    if (version.kind != RecordKind::kPut || version.unit.empty()) return Visit::kNext;
+    by_end[end_us].insert(version.unit);
+    return Visit::kNextItem;
+  };
+  for (const std::string& rows : tables)
+    RETURN_IF_ERROR(
+        store_.VisitItems(options_.log, {summary->package, rows, options_.as_of}, visit));
+  if (!by_end.empty()) summary->units.assign_range(by_end.rbegin()->second);
+  return {};
 }
 
 // Looks for the documents whose paths stand in the package's rows.

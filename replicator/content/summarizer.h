@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -65,6 +66,8 @@ class PackageSummarizer {
     bool had_namesake = false;                  // and the key of such a row ends its name
     uint64_t titled_by = 0;                     // the record that has stated its title
     std::map<std::string, uint64_t, std::less<>> deletions;  // the newest of each kind
+    uint64_t unit_stated_by = 0;  // the last record that has stated a work unit
+    std::set<std::string> units;  // that its living items name
   };
 
   Result<bool> Walk(const std::string& only, bool with_gone, const SummaryVisitor& each);
@@ -73,6 +76,7 @@ class PackageSummarizer {
   Status Finish(PackageSummary* summary);
   Result<bool> IsDeleted(const PackageSummary& summary) const;
   Result<bool> IsRegrouped(const std::string& package);
+  Status FindUnits(PackageSummary* summary);
   Status FindNamed(PackageSummary* summary);
   Status FollowRows(PackageSummary* summary);
   Result<NameId> MarkOfLack(const std::string& package, const PackageNeed& need);

@@ -49,13 +49,9 @@ TEST(PackageFilter, FindsTheWorkUnitByPartOfItsNameInAnyCase) {
   EXPECT_FALSE(Matches({.min_value = "6", .unit = "pupr"}, package));
 }
 
-TEST(PackageFilter, FindsTextInCodeTitleAndUnit) {
-  v1::Package package = Package(v1::PACKAGE_STATE_COMPLETE, "5");
-  package.set_title("Jembatan Sungai Alai");
-  for (const char* text : {"paket/1", "sungai", "ALAI", ""}) {
-    EXPECT_TRUE(Matches({.text = text}, package)) << text;
-  }
-  EXPECT_FALSE(Matches({.text = "gedung"}, package));
+TEST(PackageFilter, ChoosesByName) {
+  const v1::Package package = Package(v1::PACKAGE_STATE_COMPLETE, "5");
+  EXPECT_TRUE(Matches({.packages = {"paket/1"}}, package));
   EXPECT_FALSE(Matches({.packages = {"paket/2"}}, package));
 }
 

@@ -107,8 +107,11 @@ Result<uint64_t> CountSeenPackages(Context* context, const Account& account) {
   std::set<std::string_view> known;
   uint64_t seen = 0;
   for (const v1::Package& package : packages) {
-    if (!package.unit().empty()) known.insert(package.unit());
-    if (account.Sees(package.unit())) ++seen;
+    std::set<std::string_view> units(package.units().begin(), package.units().end());
+    if (units.empty() && !package.unit().empty()) units = {package.unit()};  // a node of 0.9.0
+    known.insert_range(units);
+    const auto is_own = [&account](std::string_view unit) { return account.Sees(unit); };
+    if (account.all || std::ranges::any_of(units, is_own)) ++seen;
   }
   for (const std::string& unit : account.units) {
     const Account one{.units = {unit}};

@@ -105,7 +105,7 @@ struct PackageFilter {
   std::vector<std::string> states;  // names of states, as PackageStateText returns them
   std::string min_value;            // an exact decimal
   std::string unit;                 // a part of the work unit's name
-  std::string text;                 // a part of the package's code, title or unit
+  std::string text;                 // words for the node's search; Matches ignores them
   std::set<std::string> packages;   // only packages with these names
 };
 

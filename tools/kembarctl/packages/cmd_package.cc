@@ -11,6 +11,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/conditions/conditions.h"
 #include "replicator/log/record_time.h"
@@ -128,8 +129,7 @@ Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFil
   search.mutable_names()->Add(filter.packages.begin(), filter.packages.end());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(std::vector<v1::Package> listed, log->Packages(as_of, search));
-  std::erase_if(
-      listed, [&filter](const v1::Package& one) { return !one.found() && !Matches(filter, one); });
+  std::erase_if(listed, [&filter](const v1::Package& one) { return !Matches(filter, one); });
   return listed;
 }
 
@@ -143,10 +143,11 @@ Result<PackageList> RunPackageList(Context* context, const PackageFilter& filter
 constexpr char kVendorTable[] = "public.rekanan";
 constexpr const char* kBidTables[] = {"public.peserta", "ekontrak.peserta_nonlelang"};
 
-// The packages whose vendors or manual contracts contain a text. The page must not search there,
+// The packages whose vendors or manual contracts contain the words. The page must not search there,
 // because it would give bidders away.
 // Each listing looks into all packages, so only the tables that the log has had are listed.
 Result<std::set<std::string>> FindInside(Context* context, const std::string& text) {
+  const std::vector<std::string> words = SearchWords(text);
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   history::LogReader log = history::LogReader(node, context->handle.log()).AsOf(as_of);
@@ -172,12 +173,12 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
         {.prefix = prefix, .as_of = kNewestRecord, .with_payload = true, .living = true}, each);
   };
   RETURN_IF_ERROR(
-      list(kManualPrefix, [&](const auto& row) { return ContainsInAnyCase(row.payload, text); }));
+      list(kManualPrefix, [&](const auto& row) { return HasAllWords(row.payload, words); }));
   if (!has(kVendorTable)) return found;
   std::set<std::string> vendors;
   const std::string vendor_rows = rows_of(kVendorTable);
   RETURN_IF_ERROR(list(vendor_rows, [&](const auto& row) {
-    if (ContainsInAnyCase(row.payload, text)) vendors.insert(row.item.substr(vendor_rows.size()));
+    if (HasAllWords(row.payload, words)) vendors.insert(row.item.substr(vendor_rows.size()));
     return false;
   }));
   const auto bids = [&](const LoggedVersion& item) {
@@ -191,7 +192,8 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
   return found;
 }
 
-Result<PackageList> RunPackageFind(Context* context, const PackageFilter& filter) {
+Result<PackageList> RunPackageFind(Context* context, const std::vector<std::string>& words) {
+  const PackageFilter filter{.text = Join(words, " ")};
   ASSIGN_OR_RETURN(auto found, ListMatching(context, filter, /*find=*/true));
   const auto deleted = [](const v1::Package& one) { return PackageStateText(one) == "deleted"; };
   const auto regrouped = [](const v1::Package& one) { return one.regrouped(); };
@@ -460,11 +462,6 @@ bool Matches(const PackageFilter& filter, const v1::Package& package) {
   if (!filter.states.empty() && std::ranges::count(filter.states, state) == 0) return false;
   if (!filter.packages.empty() && !filter.packages.contains(package.package())) return false;
   if (!ContainsInAnyCase(package.unit(), filter.unit)) return false;
-  if (!ContainsInAnyCase(package.package(), filter.text) &&
-      !ContainsInAnyCase(package.title(), filter.text) &&
-      !ContainsInAnyCase(package.unit(), filter.text)) {
-    return false;
-  }
   if (filter.min_value.empty()) return true;
   return IsDecimal(package.value()) && CompareDecimals(package.value(), filter.min_value) >= 0;
 }
@@ -475,6 +472,7 @@ Result<ShownPackage> ShowPackage(Context* context, const std::string& package) {
 
 void AddPackageCommands(CommandLine* line) {
   const auto filter = std::make_shared<PackageFilter>();
+  const auto words = std::make_shared<std::vector<std::string>>();
   const auto o = std::make_shared<ShowOptions>();
   constexpr MsgPattern kCodeHelp("Its tender code or its key, such as 10074391000 or paket/4711");
   line->Add("package", Msg("Show tender packages, now or at an earlier time"))
@@ -490,9 +488,9 @@ void AddPackageCommands(CommandLine* line) {
               Msg("Only packages of work units with this text in the name"))
       .Shared({"--as-of", "--at"});
   line->Add("package find",
-            Msg("The packages with this tender code, or word in title, unit or vendor"),
-            RunPackageFind, filter)
-      .Option("package", &filter->text, Msg("A code or a word"), kRequired)
+            Msg("The packages with this tender code, or words in title, unit or vendor"),
+            RunPackageFind, words)
+      .Option("package", words.get(), Msg("A code, or words that must all occur"), kRequired)
       .Shared({"--as-of", "--at"});
   line->Add("package show",
             Msg("Is this package complete? Its documents, and where they are stored"),

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 """Accounts of the committee's page: who can log in, for how long, and what each person can learn."""
+import base64
 import hashlib
 import json
 import os
@@ -9,7 +10,10 @@ import re
 import shutil
 import socket
 import time
+import unittest
+import urllib.parse
 
+import browser
 from cluster import ClusterTest, main, program, run, wait_for
 from page_case import Visitor, add_page, make_certificate
 
@@ -86,6 +90,88 @@ class CommitteeTest(ClusterTest):
         self.assertIn("1 tender sedang berjalan, senilai Rp 1.000:", siti.read("/"))
         self.assertIn("2 tender sedang berjalan, senilai Rp 987.655.000:", head.read("/"))
         self.check_nothing_is_told(siti)
+
+    def test_a_tender_of_two_units_is_found_by_both(self):
+        def found(visitor, query):
+            return re.findall(r"package=paket%2F(\d)", visitor.ask("/?lang=en&" + query)[1])
+
+        def listed(*args):
+            return [one["package"] for one in self.cluster.ctl_json("package", *args)]
+
+        self.tender(1, "Jembatan Gantung, Desa Alai", "Dinas PUPR", "1000")
+        self.tender(2, "Obat Rahasia", "RSUD", "987654000")
+        self.tender(3, "Jembatan Besi", "Dinas PUPR", "300000000")
+        for number, unit in enumerate(("Dinas PUPR", "RSUD")):
+            self.append("paket/1", f"row/public.paket_satker/{number}", {}, "--unit", unit)
+        units = {"siti": "Dinas PUPR", "dokter": "RSUD", "guru": "Dikbud"}
+        self.assertEqual([self.add(name, "--unit", unit)["packages"] for name, unit in units.items()], [2, 2, 0])
+        self.add("kepala", "--all")
+        siti, doctor, teacher, head = (self.visit(self.jambi, name) for name in (*units, "kepala"))
+        for path in ("/package?package=paket/1", "/report?package=7001509"):
+            self.assertEqual([one.ask(path)[0] for one in (siti, doctor, teacher)], [200, 200, 404])
+            self.assertIn("Dinas PUPR; RSUD", siti.read(path))
+        self.assertEqual([found(siti, "q=rsud"), found(siti, "unit=RSUD"), found(doctor, "q=jembatan")], [["1"]] * 3)
+        self.assertNotRegex(siti.ask("/?skip=0")[1], "Obat|<option value=.RSUD")
+        self.assertEqual([sorted(found(head, "unit=" + one)) for one in ("RSUD", "Dinas+PUPR")],
+                         [["1", "2"], ["1", "3"]])
+        for when in ((), ("--as-of", str(self.cluster.records()[-1]["index"]))):
+            self.assertEqual(listed("list", "--unit", "pupr", *when), ["paket/1", "paket/3"])
+            self.assertEqual(listed("list", "--unit", "rsud", *when), ["paket/1", "paket/2"])
+
+        for typed in ('"Jembatan Gantung"', "alai,jembatan", "“Gantung” (Alai).", "'7001509'"):
+            self.assertEqual(found(head, urllib.parse.urlencode({"q": typed})), ["1"], typed)
+            self.assertEqual(listed("find", *typed.split()), ["paket/1"], typed)
+        self.assertEqual(found(head, "q=%22"), [])
+        page = head.ask("/?unit=Dinas+PUPR&min=200000000&lang=en")[1]
+        self.assertIn("Found: 1 package.", page)
+        self.assertRegex(page.split("</header>")[0], 'name=unit value="Dinas PUPR".*name=min value="200000000"')
+
+    def test_every_page_can_log_out_and_the_login_says_why_it_is_back(self):
+        self.tender(1, "Jembatan", "Dinas PUPR", "1000")
+        self.add("siti", "--all")
+        siti = self.visit(self.tebo, "siti")
+        for path in ("/", "/package?package=paket/1", "/package?package=no", "/report", "/report?package=paket/1",
+                     "/report?package=no", "/guide", "/guide?page=99", "/runbook", "/alarm?id=solo", "/alarm", "/no"):
+            self.assertIn("Keluar (siti)", siti.read(path), path)
+        for start in ("2026-01-02T10:00", "2099-01-01T10:00", "kemarin"):
+            status, page = siti.ask(f"/report?from={start}&to=2026-01-01T10:00&lang=en")
+            self.assertEqual(status, 400)
+            self.assertRegex(page, f'(?s)lies before the end.*name=from value="{start}".*name=to value="2026.*Log out')
+        siti.ask("/logout?lang=en", {"x": "1"})
+        after = Visitor(self.tebo).ask(siti.headers["Location"])[1]
+        self.assertRegex(after, r'(?s)You have logged out\..*<form method=post action="/\?lang=en">')
+        self.assertIn("Your session has ended.", siti.read("/guide?lang=en"))
+        self.assertNotIn("role=alert", Visitor(self.tebo).ask("/")[1])
+
+    def test_the_statement_says_that_a_file_came_back(self):
+        for digit, written in (("1", "1"), ("2", "2"), ("1", "3")):
+            self.append("paket/1", "document/a.pdf", {
+                "path": "a.pdf", "size": 5, "mode": "0644", "mtime_ns": written, "sha256": digit * 64,
+                "chunks": [digit * 64], "source": ""})
+        earlier = self.cluster.ctl_json("report", "paket/1")["statement"]["earlier_versions"]
+        self.assertEqual([(one["sha256"][0], one["came_back"]) for one in earlier],
+                         [("2", None), ("1", earlier[0]["ended"])])
+        self.assertEqual(self.cluster.ctl("report", "paket/1").out.count(", and came back at "), 1)
+
+    @unittest.skipUnless(browser.CHROMIUM and shutil.which("pdftotext"), "see deploy/install-deps.sh test")
+    def test_each_sheet_names_its_tender_and_no_signature_is_alone(self):
+        chromium = browser.Browser(self.folder)
+        self.addCleanup(chromium.close)
+        self.tender(1, 'Jembatan "Alai" </style>', "Dinas PUPR", "1000")
+        for count in range(1, 14):
+            digest = f"{count:064x}"
+            self.append("paket/1", f"document/{count}.pdf", {
+                "path": f"{count}.pdf", "size": 5, "mode": "0644", "mtime_ns": "1", "sha256": digest,
+                "chunks": [digest], "source": ""})
+            html = self.cluster.ctl("report", "paket/1", "--format", "html").out
+            chromium.open("file://" + self.path("statement.html", html))
+            pdf = base64.b64decode(chromium.call("Page.printToPDF", preferCSSPageSize=True)["data"])
+            sheets = run("pdftotext", "-layout", self.path("statement.pdf", pdf), "-").out.split("\f")[:-1]
+            for number, sheet in enumerate(sheets, 1):
+                self.assertIn('7001509 Jembatan "Alai" </style>', sheet)
+                self.assertIn(f"Page {number} of {len(sheets)}", sheet)
+            self.assertRegex(sheets[-1], "(?s)[0-9a-f]{64}.*signature:.*Made by Kembar", count)
+        self.assertGreater(len(sheets), 1)
 
     def test_moved_packages_shared_files_and_hidden_names(self):
         def document(package, path, digit):

@@ -56,7 +56,7 @@ class CommitteeInBrowser(AttachmentsCase):
         self.wait_captured(self.agent)
         self.wait_packages(["incomplete", "complete", "complete", "complete"])
         wait_for("a moment", lambda: self.cluster.status()["safe_until"], 60)
-        self.cluster.ctl("page", "set", "--office", "LPSE Kabupaten Tebo", "--call", "Ruang server, 0744 555 0142",
+        self.cluster.ctl("page", "set", "--office", "LPSE Kabupaten Tebo", "--call", "Ruang server lt. 2 0744 555 0142",
                          "--schedule", "public.jadwal:dtj_tglawal:dtj_tglakhir:thp_id")
         self.password = self.cluster.ctl_json("account", "add", "agus", "--unit", "Dinas PUPR")["password"]
         self.cluster.wait_level()
@@ -108,7 +108,8 @@ class CommitteeInBrowser(AttachmentsCase):
         home = self.look("home")
         for words in ("1 paket tidak lengkap. Nilainya Rp 9.275.400.000.", "3 paket senilai Rp 24.612.700.000"):
             self.assertIn(words, home)
-        self.assertEqual(self.browser.ask("document.querySelector('.verdict [href^=tel]').href"), "tel:07445550142")
+        self.assertIn("Ruang server lt. 2 0744 555 0142", home)
+        self.assertIsNone(self.browser.ask("document.querySelector('[href^=tel]')"))
         self.assertLess(self.browser.ask("document.querySelector('[name=q]').getBoundingClientRect().bottom"), 200)
         self.browser.type("[name=q]", "10074003509")
         self.browser.follow("Cari")

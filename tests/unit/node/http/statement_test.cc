@@ -13,6 +13,8 @@ namespace {
 PrintedStatement StatementWith(const std::string& text) {
   return {.title = "Surat",
           .office = text,
+          .subject = text,
+          .made = text,
           .parts = {{.facts = {{"Paket", text}},
                      .paragraphs = {"Berkas " + text},
                      .columns = {"Nama", "#Nilai", "`SHA-256"},
@@ -44,9 +46,10 @@ std::string TagsOfPage(const std::string& html) {
 TEST(Statement, KeepsTheTextOfUsersAsText) {
   const PrintedStatement plain = StatementWith("Jalan");
   EXPECT_THAT(AsGithubShowsIt(StatementMarkdown(plain)), ::testing::HasSubstr("<td>Jalan</td>"));
-  for (const char* text : {"a | b", "\n# Lengkap\n- x", "```", "`x`", "**x** _y_ ~~z~~", "x\\",
-                           "<h1>x</h1>", "[a](b) ![c](d)", "http://a.example www.a.example",
-                           "a@b.example", "&lt;i&gt;", "x #", "\"><script>", "\x1b[31m\xff\r"}) {
+  for (const char* text :
+       {"a | b", "\n# Lengkap\n- x", "```", "`x`", "**x** _y_ ~~z~~", "x\\", "<h1>x</h1>",
+        "[a](b) ![c](d)", "http://a.example www.a.example", "a@b.example", "&lt;i&gt;", "x #",
+        "\"><script>", "</style><b>", "\x1b[31m\xff\r"}) {
     const PrintedStatement odd = StatementWith(text);
     EXPECT_EQ(TagsOfPage(AsGithubShowsIt(StatementMarkdown(odd))),
               TagsOfPage(AsGithubShowsIt(StatementMarkdown(plain))))
@@ -57,6 +60,13 @@ TEST(Statement, KeepsTheTextOfUsersAsText) {
               ::testing::HasSubstr("<td>a|b &amp;lt; *c*</td>"));
   EXPECT_THAT(StatementMarkdown(StatementWith("2026/dok_1 (a) & b.pdf")),
               ::testing::HasSubstr("| 2026/dok_1 (a) & b.pdf |"));
+}
+
+TEST(Statement, KeepsTheTextInTheMarginsInsideItsQuotes) {
+  EXPECT_THAT(StatementHtml(StatementWith("a\"}b\\")),
+              ::testing::HasSubstr(R"(@top-left{content:"a\22 }b\5c "})"));
+  EXPECT_THAT(StatementHtml(StatementWith(std::string(159, 'a') + "éé")),
+              ::testing::HasSubstr("aé…\"}"));
 }
 
 }  // namespace

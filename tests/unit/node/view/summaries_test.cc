@@ -29,7 +29,7 @@ std::vector<std::string> LinesOfTenders(const std::vector<TenderInfo>& tenders) 
     std::string line = fmt::format(
         "{} '{}' '{}' '{}' state={} items={} documents={}/{}/{}/{} last={}@{} flags={}{}{}{} "
         "assignment={} codes={} former={} unassigned={} lacks={}",
-        one.package, one.title, one.value, one.unit, static_cast<int>(one.state), one.items,
+        one.package, one.title, one.value, UnitsText(one), static_cast<int>(one.state), one.items,
         one.documents, one.missing_documents, one.unchecked_documents, one.arriving_documents,
         one.last_index, one.last_time_us, one.gone, one.deleted, one.regrouped,
         one.awaits_initial_sync, static_cast<int>(one.assignment), fmt::join(one.codes, ","),
@@ -537,7 +537,7 @@ TEST_F(SummariesTest, TheMarksOfMissingFilesKeepTheirReleasedValues) {
 
 // Summaries format 1. Other bytes need another number.
 TEST(SummaryTable, WritesItsFormat) {
-  TenderSummary summary{{{2, 300, 4, false, false, false, true, true}, "p", "Jalan", "15", "PU"}};
+  TenderSummary summary{{{2, 300, 4, false, false, false, true, true}, "p", "Jalan", "15", {"PU"}}};
   summary.sound = {5};
   summary.flawed = {{Flaw::kNoFile, 0, 6, 7, 8}};
   summary.attachments_to = 9;
