@@ -24,7 +24,7 @@ from cluster import die_with_parent, wait_for
 from commit_times import follow_commits
 from line_office import LineOffice
 from office_tables import WIDE_ROWS
-from standstill import POLL_S, STANDSTILLS
+from standstill import POLL_S, longest_standstill
 
 Row = dict[str, Any]
 Sent = tuple[str, float]  # an item, and when the application had written it
@@ -90,13 +90,10 @@ def after_bulk_job(office: LineOffice, rows: int, seconds: int) -> Row:
             server.sql("epns", f"INSERT INTO kunjungan (halaman) SELECT md5(n::text) FROM generate_series(1, {rows}) n")
             confirmed = f"SELECT bool_and(confirmed_flush_lsn >= '{server.wal_position()}') FROM pg_replication_slots"
             wait_for("both sites to have the rows", lambda: server.sql("epns", confirmed) == "t", 3600, poll_s=0.5)
-            stored = time.monotonic()
-            time.sleep(seconds + POLL_S)
+            standstill, _ = longest_standstill(office.sites["tebo"], lambda: time.sleep(seconds + POLL_S))
             assert visitors.poll() is None, "pgbench has ended"
         finally:
             visitors.kill()
-    standstill = STANDSTILLS.longest(stored)
-    assert standstill is not None, "the office has no recovery point"
     return row(f"the longest standstill of the recovery point after a job of {rows} rows", [standstill])
 
 

@@ -296,9 +296,8 @@ def main():
     modules["large-office"] = "large_office"
     by_build = getattr(args, "release", []) and not args.compares
     module = __import__(modules.get(args.command, "measure"))
-    from standstill import STANDSTILLS
     try:
-        measure = STANDSTILLS.reported(getattr(module, args.command.replace("-", "_")))
+        measure = getattr(module, args.command.replace("-", "_"))
         result = (results_by_build(measure, args) if by_build else
                   medians([measure(args) for _ in range(getattr(args, "repeat", 1))]))
     except (AssertionError, OSError, subprocess.SubprocessError) as error:

@@ -15,7 +15,7 @@ from builds import cpu_seconds, cpu_with_children
 from cluster import wait_for
 from measure import memory_of
 from office_tables import ROWS_OF_PACKAGE
-from standstill import STANDSTILLS
+from standstill import longest_standstill
 from takeover_speed import Disaster, dump, open_office
 from takeover_target import PEERS, Target, bytes_read
 from years_office import LONGEST_S, POLL_S
@@ -133,10 +133,10 @@ class LargeOffice:
             return cpu_seconds([*office.nodes, office.agent]), cpu_with_children(office.server.process.pid)
 
         office.wait_idle()
-        before, began = used(), time.monotonic()
-        report = office.server.pgbench("epns", "-n", "-M", "prepared", "-c", "4", "-R", str(self._args.rate),
-                                       "-T", str(seconds), "-f", office.path("work.sql"), seconds=seconds + 120)
-        standstill = STANDSTILLS.longest(began) or seconds  # no recovery point was seen
+        before = used()
+        standstill, report = longest_standstill(office.cluster["tebo"], partial(
+            office.server.pgbench, "epns", "-n", "-M", "prepared", "-c", "4", "-R", str(self._args.rate),
+            "-T", str(seconds), "-f", office.path("work.sql"), seconds=seconds + 120))
         office.wait_streamed()
         office.wait_idle()
         found = re.search(r"actually processed: (\d+)", report)

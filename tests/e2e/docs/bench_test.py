@@ -255,7 +255,7 @@ class Bench(ClusterTest):
     def test_arrival(self):
         done = run(program("kembar-bench"), "--output", "json", "arrival", "--seconds", 3, "--bytes", 10_000,
                    "--rows", 1_000, seconds=300)
-        self.assertRegex(done.err, r"longest standstill of the recovery point: \d+ s")
+        self.assertNotIn("standstill", done.err, "only a figure under steady commits may count one")
         commit, upload, moment, wide, standstill = done.json()
         for row in (commit, upload, moment, wide, standstill):
             self.assertTrue(0.03 <= row["median_s"] <= row["worst_s"], f"nothing is faster than the line: {row}")
