@@ -530,7 +530,8 @@ class Proposer {
     for (const AmbiguousColumn& doubt : links_.doubts) {
       const auto placed = [this](size_t parent) { return PlaceOf(parent) != nullptr; };
       if (doubt.field->table != table || use_.used.contains(doubt.field)) continue;
-      if (std::ranges::none_of(doubt.parents, placed)) continue;
+      const auto has_placed = [&](const auto* some) { return std::ranges::any_of(*some, placed); };
+      if (!has_placed(&doubt.parents) && std::ranges::none_of(doubt.as_good, has_placed)) continue;
       std::string parents;
       for (size_t i = 0; i < std::min<size_t>(doubt.parents.size(), 4); ++i) {
         parents += (i == 0 ? "" : " or ") + NameOf(doubt.parents[i]);

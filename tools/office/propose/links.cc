@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 namespace kembar::propose {
@@ -16,6 +17,8 @@ constexpr double kShareByName = 0.6, kShareByValues = 0.8;
 constexpr double kForWholeName = 25, kForPartOfName = 8, kForSameSchema = 2.5, kForTitle = 2.5;
 // The best parent must be so much better than the next one.
 constexpr double kLead = 2;
+// No decision looks at more candidates.
+constexpr size_t kCandidatesTried = 8;
 
 bool CanHoldId(const Field& field) {
   return field.IsColumn() && (field.kind == ValueKind::kNumber || field.kind == ValueKind::kText);
@@ -61,7 +64,23 @@ Status Linker::Load() {
     ASSIGN_OR_RETURN(const IdSet* const ids, fields_->AllIds(*key));
     targets_.push_back({key, ids});
   }
+  for (Target& target : targets_) Index(&target);
   return {};
+}
+
+void Linker::Index(Target* target) {
+  const Field& key = *target->field;
+  const SurveyedTable& table = fields_->table(key.table);
+  const IdSet& ids = *target->ids;
+  const bool titled = std::ranges::any_of(fields_->Of(key.table), &Field::is_title);
+  target->alike = &alike_[{ids.ids, ids.numeric, key.kind, &key == fields_->KeyOf(key.table),
+                           titled, table.name.schema, table.rows}];
+  if (target->alike->empty() || target->alike->back() != key.table)
+    target->alike->push_back(key.table);
+  of_table_[key.table].push_back(target);
+  if (target->alike->size() > kCandidatesTried + 1) return;  // one may be the column's own table
+  for (const int64_t id : ids.size() <= kSampleRows ? ids.ids : std::vector<int64_t>{0})
+    with_id_[id].push_back(target);
 }
 
 void Linker::AddDeclared(size_t table, Links* links) const {
@@ -105,10 +124,27 @@ bool Linker::MayBeParent(const Field& field, const Candidate& candidate) const {
           names_.NamesOnly(field.value, parent.name));
 }
 
+std::set<const Linker::Target*> Linker::Shortlist(const Field& field,
+                                                  std::set<size_t> tables) const {
+  std::set<const Target*> targets;
+  if (field.column != nullptr) tables.insert(field.table);
+  for (const size_t table : tables) targets.insert_range(of_table_[table]);
+  // Without a name, a target needs kShareByValues of the ids. So it has one of the highest fifth.
+  std::vector<int64_t> ids = {0};
+  const auto highest = std::views::reverse(field.ids.ids);
+  ids.append_range(std::views::take(highest, std::ssize(highest) / 5 + 1));
+  for (const int64_t id : ids) {
+    if (with_id_.contains(id)) targets.insert_range(with_id_.at(id));
+  }
+  return targets;
+}
+
 std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::string& name,
-                                            const SurveyedTable* own) const {
+                                            const SurveyedTable* own, std::set<size_t> also) const {
+  also.merge(names_.TablesLike(name));
   std::vector<Candidate> ranked;
-  for (const Target& target : targets_) {
+  for (const Target* const listed : Shortlist(field, std::move(also))) {
+    const Target& target = *listed;
     if (target.field == &field) continue;
     Candidate candidate{.target = &target, .fit = IdOverlapOf(field, *target.ids)};
     const bool empty = field.ids.size() == 0;
@@ -154,7 +190,6 @@ bool Linker::RunsThrough(const Field& field, const Candidate& candidate) const {
 
 const Linker::Candidate* Linker::WrittenWith(const Field& field,
                                              const std::vector<Candidate>& ranked) const {
-  constexpr size_t kCandidatesTried = 8;
   const Candidate* found = nullptr;
   for (size_t i = 0; i < std::min(ranked.size(), kCandidatesTried) && field.column != nullptr;
        ++i) {
@@ -302,6 +337,8 @@ Links Linker::FindAll() const {
         const bool near = ranked.front().score - candidate.score < kLead;
         if (near && candidate.fit.distinct >= 3 && candidate.fit.reach >= 0.5) {
           doubt.parents.push_back(candidate.target->field->table);
+          if (candidate.names == NameAgreement::kNone)
+            doubt.as_good.insert(candidate.target->alike);
         }
       }
       if (!doubt.parents.empty()) links.doubts.push_back(std::move(doubt));
@@ -317,7 +354,7 @@ Links Linker::FindAll() const {
 std::optional<Link> Linker::Toward(const Field& field, size_t table) const {
   if (!CanHoldId(field) || field.column->counts || field.ids.size() < 5) return std::nullopt;
   const Field* const key = fields_->KeyOf(table);
-  const std::vector<Candidate> ranked = Rank(field, field.value, &fields_->table(field.table));
+  const auto ranked = Rank(field, field.value, &fields_->table(field.table), {table});
   const auto own = std::ranges::find_if(
       ranked, [key](const Candidate& one) { return one.target->field == key; });
   if (own == ranked.end() || own->fit.share() < 0.9) return std::nullopt;

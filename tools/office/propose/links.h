@@ -16,7 +16,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "tools/office/propose/name_matcher.h"
@@ -44,7 +46,8 @@ struct Link {
 // A column whose values are keys of these tables, although that proves no link.
 struct AmbiguousColumn {
   const Field* field = nullptr;
-  std::vector<size_t> parents;
+  std::vector<size_t> parents;                        // the best ones
+  std::set<const std::vector<size_t>*> as_good = {};  // further ones, which the Linker keeps
 };
 
 struct Links {
@@ -71,7 +74,11 @@ class Linker {
   struct Target {
     const Field* field = nullptr;
     const IdSet* ids = nullptr;
+    std::vector<size_t>* alike = nullptr;  // the tables of all targets with the same Traits
   };
+  // All that Rank reads of a target, except for names.
+  using Traits =
+      std::tuple<const std::vector<int64_t>&, bool, ValueKind, bool, bool, std::string, uint64_t>;
   struct Candidate {
     const Target* target = nullptr;
     IdOverlap fit;
@@ -79,11 +86,15 @@ class Linker {
     double score = 0;
   };
 
+  void Index(Target* target);
   void AddDeclared(size_t table, Links* links) const;
   bool MayBeParent(const Field& field, const Candidate& candidate) const;
-  // Returns the explanations of a column, the best first. `own`: as in NameMatcher::Between.
-  std::vector<Candidate> Rank(const Field& field, const std::string& name,
-                              const SurveyedTable* own) const;
+  // The targets that may be among the best explanations of a column, and those of these `tables`.
+  std::set<const Target*> Shortlist(const Field& field, std::set<size_t> tables) const;
+  // Returns the best explanations of a column in their order, and any of the table `also`. `own`:
+  // as in NameMatcher::Between.
+  std::vector<Candidate> Rank(const Field& field, const std::string& name, const SurveyedTable* own,
+                              std::set<size_t> also = {}) const;
   bool OnlyEchoes(const Link& link, const std::vector<Link>& all) const;
   bool RunsThrough(const Field& field, const Candidate& candidate) const;
   std::optional<Link> Decide(const Field& field, const std::vector<Candidate>& ranked) const;
@@ -111,6 +122,10 @@ class Linker {
   WriteTimes* const times_;
   mutable std::map<std::vector<std::string>, const Target*> named_;  // by NamedTarget
   std::vector<Target> targets_;
+  std::map<Traits, std::vector<size_t>> alike_;
+  std::vector<std::vector<const Target*>> of_table_{fields_->table_count()};
+  // The first few of the targets that are alike, by their ids. With very many ids: under 0.
+  std::map<int64_t, std::vector<const Target*>> with_id_;
 };
 
 }  // namespace kembar::propose

@@ -107,6 +107,27 @@ NameMatcher::NameMatcher(const Fields& fields) : fields_(fields) {
     }
   }
   empty_words_.merge(of_tables);
+  for (size_t index = 0; index < fields.table_count(); ++index) {
+    WordList words = SignificantWords(tables[index]);
+    for (const Field& field : fields.Of(index)) {
+      if (field.column->unique || &field == fields.KeyOf(index))
+        words.append_range(SignificantWords(field.value));
+    }
+    for (const std::string& word : words) tables_with_[word].insert(index);
+  }
+}
+
+std::set<size_t> NameMatcher::TablesLike(std::string_view column) const {
+  std::set<size_t> tables;
+  for (const std::string& word : SignificantWords(column)) {
+    // A short form keeps the first letter.
+    for (auto at = tables_with_.lower_bound(word.substr(0, 1));
+         at != tables_with_.end() && at->first[0] == word[0]; ++at) {
+      if (IsShortFor(word, at->first) || IsShortFor(at->first, word))
+        tables.insert_range(at->second);
+    }
+  }
+  return tables;
 }
 
 const std::vector<std::string>& NameMatcher::SignificantWords(std::string_view name) const {

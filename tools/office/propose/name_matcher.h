@@ -44,6 +44,8 @@ class NameMatcher {
   // `own` is the table of the column; null: the name is that of a folder.
   NameAgreement Between(std::string_view column, const SurveyedTable* own,
                         const Field& target) const;
+  // All tables with a unique column or a key for which Between may find an agreement.
+  std::set<size_t> TablesLike(std::string_view column) const;
   // Whether all that the name says is the name of the table, perhaps shortened.
   bool NamesOnly(std::string_view column, const TableName& table) const;
   // Returns the words of a column that say something, and that its table and key do not have.
@@ -54,6 +56,7 @@ class NameMatcher {
 
   const Fields& fields_;
   std::set<std::string> empty_words_;
+  std::map<std::string, std::set<size_t>> tables_with_;  // each word, in their name or in a key
   mutable std::map<std::string, std::vector<std::string>, std::less<>>
       significant_words_;  // a cache
 };

@@ -96,6 +96,7 @@ class Placer {
     for (const Link& link : links.found) {
       if (link.child != link.parent && !files.used.contains(link.field)) links_.push_back(&link);
     }
+    for (const Link* const link : links_) to_parent_[link->parent].push_back(link);
     for (size_t table = 0; table < fields.table_count(); ++table) {
       if (!files.naming.contains(table) && LooksLikePackages(fields, links, table, files))
         priced_.push_back(table);
@@ -131,11 +132,13 @@ class Placer {
   bool IsPlaced(size_t table) const { return ties_.contains(table); }
   double Filled(const Link& link) const {
     const size_t rows = link.field->sample->size();
-    size_t held = link.part == nullptr ? link.field->held : 0;
+    if (rows == 0) return 1;
+    if (link.part == nullptr) return Ratio(link.field->held, rows);
+    size_t held = 0;
     for (const Link* const other : links_) {
-      if (link.part != nullptr && other->field == link.field) held += other->part->held;
+      if (other->field == link.field) held += other->part->held;
     }
-    return rows == 0 ? 1 : Ratio(held, rows);
+    return Ratio(held, rows);
   }
 
   bool NamesOwnerOfMostFiles(const Link& link) const {
@@ -197,10 +200,12 @@ class Placer {
   // Returns the tables that lead to `root` and are not placed yet, and `root` itself.
   std::set<size_t> Below(size_t root) const {
     std::set<size_t> below = {root};
-    for (size_t before = 0; before != below.size();) {
-      before = below.size();
-      for (const Link* const link : links_) {
-        if (below.contains(link->parent) && !IsPlaced(link->child)) below.insert(link->child);
+    for (std::vector<size_t> open = {root}; !open.empty();) {
+      for (const size_t table : std::exchange(open, {})) {
+        for (const Link* const link : to_parent_[table]) {
+          if (!IsPlaced(link->child) && below.insert(link->child).second)
+            open.push_back(link->child);
+        }
       }
     }
     return below;
@@ -214,9 +219,11 @@ class Placer {
   // Then they are lists from which packages choose, such as the vendors.
   bool ServesPackages(const std::set<size_t>& tables) const {
     std::map<size_t, bool> owned;
-    for (const Link* const link : links_) {
-      if (!tables.contains(link->parent) || link->field->held == 0) continue;
-      owned[link->child] = owned[link->child] || link->cascades || link->field->order >= 0.5;
+    for (const size_t table : tables) {
+      for (const Link* const link : to_parent_[table]) {
+        if (link->field->held > 0)
+          owned[link->child] |= link->cascades || link->field->order >= 0.5;
+      }
     }
     return std::ranges::any_of(owned, [this](const auto& child) {
       return !child.second && LooksLikePackages(fields_, all_, child.first, files_) &&
@@ -254,8 +261,7 @@ class Placer {
     if (placed.value != nullptr) root.score *= 2;
     std::set<size_t> children;
     bool owns = false;
-    for (const Link* const link : links_) {
-      if (link->parent != table) continue;
+    for (const Link* const link : to_parent_[table]) {
       children.insert(link->child);
       owns = owns || link->cascades || link->field->order >= 0.5;
     }
@@ -273,13 +279,12 @@ class Placer {
 
   // A second table of packages must look like the first, and no package may refer to it.
   bool IsFurtherRoot(const PlacedTable& root) const {
-    const auto mentions = [&](const Link* link) {
-      return link->parent == root.table && IsPlaced(link->child);
-    };
+    const auto mentions = [this](const Link* link) { return IsPlaced(link->child); };
     const bool has_files =
         files_.holding.contains(root.table) || files_.naming.contains(root.table);
     return root.title != nullptr && root.value != nullptr &&
-           (Below(root.table).size() > 1 || has_files) && std::ranges::none_of(links_, mentions);
+           (Below(root.table).size() > 1 || has_files) &&
+           std::ranges::none_of(to_parent_[root.table], mentions);
   }
 
   std::optional<PlacedTable> NextRoot() const {
@@ -302,10 +307,8 @@ class Placer {
 
   // A vendor may note his last package. He does not belong to it, because packages refer to him.
   bool OnlyMentions(const Link& link) const {
-    const auto refers_to_child = [&](const Link* other) {
-      return other->parent == link.child && IsPlaced(other->child);
-    };
-    return Filled(link) < 0.9 && std::ranges::any_of(links_, refers_to_child);
+    const auto is_placed = [this](const Link* other) { return IsPlaced(other->child); };
+    return Filled(link) < 0.9 && std::ranges::any_of(to_parent_[link.child], is_placed);
   }
 
   bool CanBeMember(const Link& link) const {
@@ -351,13 +354,17 @@ class Placer {
                       -ties_.at(link.parent).second, link.field->ids.size());
   }
 
+  // Once a link's parent is placed, its merit is fixed, and it can only cease to lead down.
   void Grow() {
-    while (true) {
-      const Link* best = nullptr;
-      for (const Link* const link : links_) {
-        if (LeadsDown(*link) && (best == nullptr || Merit(*link) > Merit(*best))) best = link;
+    std::map<std::pair<decltype(Merit({})), ptrdiff_t>, const Link*, std::greater<>> ways;
+    for (size_t seen = 0;;) {
+      for (; seen < placed_.size(); ++seen) {
+        for (const Link* const link : to_parent_[placed_[seen].table])
+          ways[{Merit(*link), links_.front() - link}] = link;  // of equal ones, the first wins
       }
-      if (best != nullptr) {
+      if (!ways.empty()) {
+        const Link* const best = ways.extract(ways.begin()).mapped();
+        if (!LeadsDown(*best)) continue;
         Add(best->child, CanBeMember(*best) ? PackageRelation::kMember : PackageRelation::kByValue,
             best, best->parent);
         continue;
@@ -382,6 +389,7 @@ class Placer {
   std::vector<size_t> priced_;      // the tables with titles and amounts
   std::set<size_t> owners_;         // of the files, if their rows name a table
   std::vector<const Link*> links_;  // without those that lead to files
+  std::vector<std::vector<const Link*>> to_parent_{fields_.table_count()};  // the same, by parent
   std::map<size_t, std::pair<PackageRelation, int>> ties_;  // with the distance from the package
 };
 
