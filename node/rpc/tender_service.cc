@@ -242,8 +242,10 @@ class TenderService final : public v1::Tender::Service {
                          grpc::ServerWriter<v1::ListItemsResponse>* writer) override {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
       if (request->ignored()) return ListIgnored(scope, &answers);
+      const bool by_names = !request->names().empty();
+      answers.current()->set_by_names(by_names);
       if ((request->with_payload() || request->as_records()) &&
-          !IsOnlyBookkeeping(request->package(), request->item_prefix())) {
+          (by_names || !IsOnlyBookkeeping(request->package(), request->item_prefix()))) {
         AccessGate::NoteReading(*call, scope.log);
       }
       const ItemQuery query{.package = request->package(),
@@ -251,7 +253,8 @@ class TenderService final : public v1::Tender::Service {
                             .item_prefix = request->item_prefix(),
                             .as_of = scope.as_of,
                             .versions_max = std::max<uint64_t>(request->versions_max(), 1),
-                            .living = request->living()};
+                            .living = request->living(),
+                            .names = {std::from_range, request->names()}};
       // Records that were lost before they were indexed may be versions of any item. The answer
       // names their ranges, or the call fails if the caller needs every record.
       RETURN_IF_ERROR(AddUnindexed(parts_, scope.log, scope.as_of, *request, answers.current()));

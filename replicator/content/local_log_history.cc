@@ -25,7 +25,8 @@ Status LocalLogHistory::Versions(const HistoryQuery& query, const Each& each) {
                         .versions_max = query.VersionsMax(),
                         .brief = query.brief && !query.referring,
                         .living = query.living && !query.older,
-                        .exact = query.exact};
+                        .exact = query.exact,
+                        .names = query.names};
   Result<bool> more = true;
   RETURN_IF_ERROR(ForEachVersion(store_, scope_.log, items, [&](const ItemVersion& one) {
     more = Give(query, one, each);

@@ -48,23 +48,32 @@ Status ForEachVersion(const ItemIndex& index, const std::string& log, const Item
   std::string package;
   std::string item;
   uint64_t given = 0;  // how many versions of `item` were given to `each`
-  const ItemRange range{.package = query.package,
-                        .item_prefix = query.item_prefix,
-                        .as_of = query.as_of,
-                        .brief = query.brief,
-                        .living = query.living,
-                        .package_prefix = query.package_prefix};
-  return index.VisitItems(log, range, [&](const ItemVersion& version) {
-    // The shortest name comes first.
-    if (query.exact && version.item != query.item_prefix) return Visit::kNextPackage;
-    if (given == 0 || version.item != item || version.package != package) {
-      package = version.package;
-      item = version.item;
-      given = 0;
-    }
-    if (!each(version)) return Visit::kStop;
-    return ++given < query.versions_max ? Visit::kNext : Visit::kNextItem;
-  });
+  ItemRange range{.package = query.package,
+                  .as_of = query.as_of,
+                  .brief = query.brief,
+                  .living = query.living,
+                  .package_prefix = query.package_prefix};
+  const bool by_names = !query.names.empty();
+  bool goes_on = true;
+  for (const std::string& name : by_names ? query.names : std::span(&query.item_prefix, 1)) {
+    const bool exact = by_names ? !name.ends_with('/') : query.exact;
+    range.item_prefix = name;
+    given = 0;
+    RETURN_IF_ERROR(index.VisitItems(log, range, [&](const ItemVersion& version) {
+      // The shortest name comes first.
+      if (exact && version.item != name) return Visit::kNextPackage;
+      if (given == 0 || version.item != item || version.package != package) {
+        package = version.package;
+        item = version.item;
+        given = 0;
+      }
+      goes_on = each(version);
+      if (!goes_on) return Visit::kStop;
+      return ++given < query.versions_max ? Visit::kNext : Visit::kNextItem;
+    }));
+    if (!goes_on) break;
+  }
+  return {};
 }
 
 Result<ItemVersion> FindItem(const ItemIndex& index, const std::string& log, uint64_t as_of,

@@ -30,6 +30,7 @@ struct ItemQuery {
   bool brief = false;           // the visitor gets only some fields; see ItemRange::brief
   bool living = false;          // only items that are not deleted; see ItemRange::living
   bool exact = false;           // only the item whose whole name is `item_prefix`
+  std::vector<std::string> names = {};  // instead of `item_prefix`; see HistoryQuery::names
 };
 // Visits the versions by package and item, the newest version first. Deletions are versions too.
 Status ForEachVersion(const ItemIndex& index, const std::string& log, const ItemQuery& query,

@@ -69,6 +69,9 @@ struct HistoryQuery {
   uint32_t older_max = UINT32_MAX;  // with `older`: at most so many versions of each item
   std::string package_prefix = {};
   bool exact = false;  // items with a longer name than `prefix` may be left out, which is faster
+  // Instead of `prefix`: these items, one after the other, for which a tool needs only few calls. A
+  // name that ends with a slash stands for all items that begin with it.
+  std::vector<std::string> names = {};
 
   uint32_t VersionsMax() const { return older ? older_max : 1; }
   auto operator<=>(const HistoryQuery&) const = default;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "replicator/schema/items.h"
@@ -25,22 +26,11 @@ Status ListDamagedToo(LogHistory* log, HistoryQuery query, const LogHistory::Eac
 
 }  // namespace
 
-Status PackageLinks::OneByOne(size_t count, const Call& call) {
-  for (size_t at = 0; at < count; ++at) RETURN_IF_ERROR(call(at));
-  return {};
-}
-
 Result<PackageLinks> PackageLinks::Read(LogHistory* log, const std::string& package, uint64_t as_of,
-                                        With with, CallAll call_all) {
+                                        With with) {
   PackageLinks read;
   if (package.empty() || package == kNoPackage) return read;
-  const auto attachments_of = [](NameId holder) {
-    return HistoryQuery{
-        .package = kNoPackage, .prefix = AttachmentsOf(holder), .with_payload = true};
-  };
-  std::set<NameId> asked = {HolderOfPackage(package)};  // numbers may form a circle
-  std::vector<HistoryQuery> next = {attachments_of(*asked.begin())};
-  if (with == With::kAllRecords) next.push_back({package, ""});
+  if (with == With::kAllRecords) RETURN_IF_ERROR(read.List(log, {package, "", as_of}).status());
   if (with == With::kContents) {
     std::set<std::string> own = {kDocumentPrefix};
     const HistoryQuery rows{
@@ -49,20 +39,25 @@ Result<PackageLinks> PackageLinks::Read(LogHistory* log, const std::string& pack
       own.insert(RowPrefix(ParseItem(row.item).table));
       return true;
     }));
-    for (const std::string& prefix : own) next.push_back({package, prefix});
+    const HistoryQuery query{.package = package, .as_of = as_of, .names = {std::from_range, own}};
+    RETURN_IF_ERROR(read.List(log, query).status());
   }
-  // A breadth-first search along the numbers. The queries of one level can share a round trip.
-  while (!next.empty()) {
-    ASSIGN_OR_RETURN(const auto listed, read.List(log, as_of, call_all, std::exchange(next, {})));
+  // A breadth-first search along the numbers, with one query for each level.
+  std::set<NameId> asked = {HolderOfPackage(package)};  // numbers may form a circle
+  HistoryQuery next{.package = kNoPackage, .as_of = as_of, .with_payload = true};
+  next.names = {AttachmentsOf(*asked.begin())};
+  while (!next.names.empty()) {
+    ASSIGN_OR_RETURN(const auto listed, read.List(log, next));
+    next.names.clear();
     for (const uint64_t index : listed) {
       const LoggedVersion& version = read.versions_.at(index);
-      if (version.package != kNoPackage || !ParseAttachmentItem(version.item)) continue;
+      if (!ParseAttachmentItem(version.item)) continue;
       // A deletion leads nowhere. The package's state reports an attachment that is unreadable.
       Result<Attachment> row = DecodeAttachment(version.payload);
       if (!row.ok()) continue;
       for (const AttachmentNumber& one : row->numbers) {
         const NameId holder = HolderOfNumber(one.table, one.number);
-        if (asked.insert(holder).second) next.push_back(attachments_of(holder));
+        if (asked.insert(holder).second) next.names.push_back(AttachmentsOf(holder));
       }
       read.attachments_[index] = *std::move(row);
     }
@@ -70,36 +65,23 @@ Result<PackageLinks> PackageLinks::Read(LogHistory* log, const std::string& pack
   read.FindLinks(package);
   if (with == With::kNothing) return read;
   // The links say which files to read, and are then found again with the versions of these.
-  const bool contents = with == With::kContents;
-  for (const auto& file : read.links_.documents)
-    next.push_back({.package = "", .prefix = file.first, .with_payload = contents, .exact = true});
-  for (const auto& folder : read.links_.folders)
-    next.push_back({.package = "", .prefix = folder.first, .with_payload = contents});
-  RETURN_IF_ERROR(read.List(log, as_of, call_all, std::move(next)).status());
+  HistoryQuery files{.as_of = as_of, .with_payload = with == With::kContents};
+  files.names.append_range(std::views::keys(read.links_.documents));
+  files.names.append_range(std::views::keys(read.links_.folders));
+  if (!files.names.empty()) RETURN_IF_ERROR(read.List(log, std::move(files)).status());
   read.FindLinks(package);
   return read;
 }
 
-Result<std::vector<uint64_t>> PackageLinks::List(LogHistory* log, uint64_t as_of, CallAll call_all,
-                                                 std::vector<HistoryQuery> queries) {
-  std::vector<std::map<uint64_t, LoggedVersion>> answers(queries.size());
-  RETURN_IF_ERROR(call_all(queries.size(), [&](size_t at) {
-    HistoryQuery& query = queries[at];
-    query.as_of = as_of;
-    query.older = true;
-    return ListDamagedToo(log, query, [&](const LoggedVersion& one) {
-      if (!query.exact || one.item == query.prefix) answers[at][one.index] = one;
-      return true;
-    });
+Result<std::set<uint64_t>> PackageLinks::List(LogHistory* log, HistoryQuery query) {
+  std::set<uint64_t> listed;
+  query.older = true;
+  RETURN_IF_ERROR(ListDamagedToo(log, std::move(query), [&](const LoggedVersion& version) {
+    listed.insert(version.index);
+    if (!IsRowItem(version.item)) records_[version.item].insert(version.index);
+    versions_[version.index] = version;
+    return true;
   }));
-  std::vector<uint64_t> listed;
-  for (auto& answer : answers) {
-    for (auto& [index, version] : answer) {
-      listed.push_back(index);
-      if (!IsRowItem(version.item)) records_[version.item].insert(index);
-      versions_[index] = std::move(version);
-    }
-  }
   return listed;
 }
 

@@ -29,13 +29,9 @@ class PackageLinks {
     kContents,    // the package's rows of tables that name files, and the files with payloads
     kAllRecords,  // all versions of the package's items and of its files, without payloads
   };
-  // Makes `count` calls that do not depend on each other. A tool lets their round trips overlap.
-  using Call = std::function<Status(size_t at)>;
-  using CallAll = Status (*)(size_t count, const Call& call);
-  static Status OneByOne(size_t count, const Call& call);
 
   static Result<PackageLinks> Read(LogHistory* log, const std::string& package, uint64_t as_of,
-                                   With with, CallAll call_all = OneByOne);
+                                   With with);
 
   const proof::Links& links() const { return links_; }
   // By index. These include each record that begins or ends a link.
@@ -58,9 +54,8 @@ class PackageLinks {
   std::vector<BrokenReference> BreaksOf(const proof::Link& link) const;
 
  private:
-  // Adds all versions that the queries select, and returns their records.
-  Result<std::vector<uint64_t>> List(LogHistory* log, uint64_t as_of, CallAll call_all,
-                                     std::vector<HistoryQuery> queries);
+  // Adds all versions that the query selects, and returns their records.
+  Result<std::set<uint64_t>> List(LogHistory* log, HistoryQuery query);
   void FindLinks(const std::string& package);
   NameId HolderAt(uint64_t index) const;
   uint64_t FirstWithout(uint64_t index, const std::function<bool(const Attachment&)>& leads) const;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <future>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <span>
 #include <tuple>
@@ -19,8 +20,8 @@
 namespace kembar::client {
 namespace {
 
-// For more holders than this, one listing of all attachments is faster than a call for each.
-constexpr size_t kHoldersAskedMax = 500;
+// For more folders than this, one listing of all files is faster than a call for each.
+constexpr size_t kFoldersAskedMax = 500;
 
 // Walks breadth-first from packages to their files, with few calls for each round. A "number" is a
 // value by which a row refers to another row. An "attachment" is an item beside a row, with the
@@ -99,13 +100,15 @@ class NeedsFinder {
   }
 
   // Returns the attachments in the order of their names.
-  Result<std::vector<Listed>> List(const std::string& prefix) const {
+  Result<std::vector<Listed>> List(const std::string& prefix,
+                                   std::vector<std::string> names = {}) const {
     const HistoryQuery query{.package = kNoPackage,
                              .prefix = prefix,
                              .as_of = as_of_,
                              .older = older_,
                              .living = true,
-                             .any_order = true};
+                             .any_order = true,
+                             .names = std::move(names)};
     std::vector<Listed> listed;
     RETURN_IF_ERROR(log_->Versions(query, [&listed](const LoggedVersion& version) {
       const std::optional<AttachmentName> name = ParseAttachmentItem(version.item);
@@ -210,19 +213,14 @@ class NeedsFinder {
   }
 
   Status ReadRound(const std::vector<NameId>& holders) {
-    if (!all_ && holders.size() > kHoldersAskedMax) {
-      ASSIGN_OR_RETURN(all_, List(kAttachmentPrefix));
+    std::vector<Listed> some;
+    if (!all_ && !holders.empty()) {
+      ASSIGN_OR_RETURN(some,
+                       List("", {std::from_range, std::views::transform(holders, AttachmentsOf)}));
     }
-    for (const NameId holder : holders) {
-      if (all_) {
-        const auto of = [](const Listed& one) { return one.name.holder; };
-        Answer({std::ranges::lower_bound(*all_, holder, {}, of),
-                std::ranges::upper_bound(*all_, holder, {}, of)});
-        continue;
-      }
-      ASSIGN_OR_RETURN(const std::vector<Listed> listed, List(AttachmentsOf(holder)));
-      Answer(listed);
-    }
+    const std::vector<Listed>& listed = all_ ? *all_ : some;
+    const auto of = [](const Listed& one) { return one.name.holder; };
+    for (const NameId holder : holders) Answer(std::ranges::equal_range(listed, holder, {}, of));
     return {};
   }
 
@@ -238,7 +236,7 @@ class NeedsFinder {
   }
 
   Status ReadFolders() {
-    const bool many = folders_.size() > kHoldersAskedMax;
+    const bool many = folders_.size() > kFoldersAskedMax;
     if (many) RETURN_IF_ERROR(ListFiles(kDocumentPrefix));
     for (const auto& [name, folder] : folders_) {
       if (!many) RETURN_IF_ERROR(ListFiles(name));

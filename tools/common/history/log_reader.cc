@@ -17,6 +17,8 @@
 namespace kembar::history {
 namespace {
 
+constexpr size_t kNamesAtOnce = 1'000;
+
 // `Message` is a Record or an ItemVersion.
 template <class Message>
 Version VersionOf(const Message& in, int64_t time_us) {
@@ -103,17 +105,21 @@ Status LogReader::ListVersions(const ListQuery& query, v1::ListItemsRequest requ
   request.set_versions_max(query.versions_max);
   request.set_with_payload(query.with_payload || query.any_order);
   request.set_as_records(query.in_log_order || query.any_order);
-  const auto judge = [&](Result<Version> version) -> Result<bool> {
+  bool by_names = false;  // the node knows them; otherwise it lists the first one as a prefix
+  const auto judge = [&](Result<Version>&& version) -> Result<bool> {
     if (stop_.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     RETURN_IF_ERROR(rules_.CheckTime());
     RETURN_IF_ERROR(version.status());
     // A listing of records gives these nevertheless.
     if (request.referring() && version->documents.empty()) return true;
     if (request.living() && version->deleted) return true;
+    const std::string& first = request.item_prefix();
+    if (!query.names.empty() && !by_names && !first.ends_with('/') && version->item != first)
+      return true;
     return take(*std::move(version));
   };
   Result<bool> more = true;
-  const auto give = [&](Result<Version> version) {
+  const auto give = [&](Result<Version>&& version) {
     more = judge(std::move(version));
     return more.ok() && *more;
   };
@@ -121,6 +127,7 @@ Status LogReader::ListVersions(const ListQuery& query, v1::ListItemsRequest requ
   uint64_t come = 0;
   const auto take_answer = [&](const v1::ListItemsResponse& answer) {
     answered = true;
+    by_names = by_names || answer.by_names();
     if (noted != nullptr) {
       noted->Add(answer);
     } else if (request.past_damage()) {
@@ -133,15 +140,23 @@ Status LogReader::ListVersions(const ListQuery& query, v1::ListItemsRequest requ
     }
     return std::ranges::all_of(answer.items(), [&](auto& one) { return give(FromProto(one)); });
   };
-  Status listed = client::ListCounted(node(), request, take_answer, deadline());
-  // Fall back to a listing by name (see ListQuery::any_order). That is safe only before the first
-  // answer, or `take` would get items twice.
-  if (query.any_order && listed.code() == Code::kCorrupt && !answered) {
-    request.set_as_records(false);
-    listed = client::ListCounted(node(), request, take_answer, deadline());
+  std::span<const std::string> left = query.names;
+  for (size_t at_once = kNamesAtOnce;; at_once = by_names ? kNamesAtOnce : 1) {
+    const auto names = left.first(std::min(at_once, left.size()));
+    request.mutable_names()->Assign(names.begin(), names.end());
+    if (!names.empty()) request.set_item_prefix(names.front());
+    answered = false;
+    Status listed = client::ListCounted(node(), request, take_answer, deadline());
+    // Fall back to a listing by name (see ListQuery::any_order). That is safe only before the first
+    // answer, or `take` would get items twice.
+    if (query.any_order && listed.code() == Code::kCorrupt && !answered) {
+      request.set_as_records(false);
+      listed = client::ListCounted(node(), request, take_answer, deadline());
+    }
+    RETURN_IF_ERROR(more.status());
+    left = left.subspan(by_names || names.empty() ? names.size() : 1);
+    if (left.empty() || !listed.ok() || !*more) return Explained(listed);
   }
-  RETURN_IF_ERROR(more.status());
-  return Explained(listed);
 }
 
 Status LogReader::Versions(const HistoryQuery& query, const Each& each) {
@@ -156,7 +171,8 @@ Status LogReader::Versions(const HistoryQuery& query, const Each& each) {
                           .as_of = Resolved(query.as_of),
                           .versions_max = query.VersionsMax(),
                           .with_payload = query.with_payload,
-                          .any_order = query.any_order};
+                          .any_order = query.any_order,
+                          .names = query.names};
   return ListVersions(listing, std::move(request), noted,
                       [&each](const Version& one) -> Result<bool> { return each(one); });
 }
@@ -167,7 +183,7 @@ Status LogReader::List(const ListQuery& query, const EachVersion& each) {
   request.set_living(!query.deleted && query.versions_max <= 1);
   request.set_past_damage(noted != nullptr);
   Status failed;
-  const auto take = [&](Version version) -> Result<bool> {
+  const auto take = [&](Version&& version) -> Result<bool> {
     failed = query.any_order ? Status() : MakeWhole(&version);
     if (failed.code() == Code::kCorrupt && noted != nullptr) {
       noted->AddPut(version.package, version.item, version.index);  // a part is lost

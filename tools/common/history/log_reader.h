@@ -47,6 +47,7 @@ struct ListQuery {
   // As in_log_order, but without sources, and with payloads as they are logged. If the node has
   // lost records and does not know their items, that one fails, and this one lists all others.
   bool any_order = false;
+  std::vector<std::string> names = {};  // instead of `item_prefix`; see HistoryQuery::names
 };
 inline constexpr uint32_t kAllVersions = UINT32_MAX;
 
@@ -84,7 +85,7 @@ class LogReader : public LogHistory {
   std::unique_ptr<LogReader> Strict() const;
 
   // An error from `each` ends the listing, and is returned.
-  using EachVersion = std::function<Status(Version)>;
+  using EachVersion = std::function<Status(Version&&)>;
   virtual Status List(const ListQuery& query, const EachVersion& each);
   // Reads one item with its payload. nullopt: it did not exist at `as_of`, or was deleted.
   Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
@@ -113,7 +114,7 @@ class LogReader : public LogHistory {
   virtual Status ReadAsSent(uint64_t from, uint64_t to, const client::Each<v1::Record>& each);
 
  private:
-  using Take = std::function<Result<bool>(Version)>;  // false stops the listing
+  using Take = std::function<Result<bool>(Version&&)>;  // false stops the listing
 
   client::Deadline deadline() const;
   // Gives gRPC's error at the deadline the same text that a local reading has.

@@ -9,7 +9,6 @@
 #include "replicator/log/record.h"
 #include "replicator/plan/package_links.h"
 #include "replicator/schema/row.h"
-#include "tools/restore/changes/concurrent_calls.h"
 #include "tools/restore/repair/reinserted_rows.h"
 
 namespace kembar::changes {
@@ -317,9 +316,8 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
   if (parsed.ok()) listing.mapping = *std::move(parsed);
   for (const std::string& package : query.packages) {
     LogReader now = log->AsOf({});
-    ASSIGN_OR_RETURN(const PackageLinks history,
-                     PackageLinks::Read(&now, package, kNewestRecord, PackageLinks::With::kNothing,
-                                        CallConcurrently));
+    ASSIGN_OR_RETURN(const PackageLinks history, PackageLinks::Read(&now, package, kNewestRecord,
+                                                                    PackageLinks::With::kNothing));
     listing.numbered[package] = history.NumberedRows();
   }
   const RowFilter fits = [&](const Version& row) {

@@ -198,9 +198,8 @@ bool IsPartOfDeletion(const RemovedDocument& document, const restore::PackageDel
 Result<FormerDocuments> FindFormerDocuments(LogReader* log, const std::string& package,
                                             const v1::AsOf& as_of) {
   LogReader then = log->AsOf(as_of);
-  ASSIGN_OR_RETURN(const PackageLinks history,
-                   PackageLinks::Read(&then, package, kNewestRecord, PackageLinks::With::kContents,
-                                      CallConcurrently));
+  ASSIGN_OR_RETURN(const PackageLinks history, PackageLinks::Read(&then, package, kNewestRecord,
+                                                                  PackageLinks::With::kContents));
   return FormerDocumentFinder(log, package, history).Run();
 }
 

@@ -7,18 +7,30 @@
 #include "replicator/base/check.h"
 
 namespace kembar::restore {
+namespace {
+
+ItemVersions::const_iterator FirstAtOrBefore(const ItemVersions& versions, uint64_t index) {
+  return std::ranges::lower_bound(versions, index, std::greater{}, &history::Version::index);
+}
+
+}  // namespace
 
 Result<std::map<std::string, ItemVersions>> ListVersions(history::LogReader* log,
                                                          const std::string& package,
-                                                         const std::string& prefix,
+                                                         const PrefixOrNames& which,
                                                          const v1::AsOf& as_of, bool with_payload) {
   std::map<std::string, ItemVersions> items;
-  const history::ListQuery query{.package = package,
-                                 .item_prefix = prefix,
-                                 .as_of = as_of,
-                                 .versions_max = history::kAllVersions,
-                                 .with_payload = with_payload,
-                                 .deleted = true};
+  history::ListQuery query{.package = package,
+                           .as_of = as_of,
+                           .versions_max = history::kAllVersions,
+                           .with_payload = with_payload,
+                           .deleted = true};
+  if (const auto* const prefix = std::get_if<std::string>(&which)) {
+    query.item_prefix = *prefix;
+  } else {
+    query.names = std::get<std::vector<std::string>>(which);
+    if (query.names.empty()) return items;
+  }
   RETURN_IF_ERROR(log->List(query, [&items](history::Version version) {
     ItemVersions& versions = items[version.item];
     versions.push_back(std::move(version));
@@ -26,6 +38,8 @@ Result<std::map<std::string, ItemVersions>> ListVersions(history::LogReader* log
   }));
   for (auto& [item, versions] : items) {
     std::ranges::sort(versions, std::greater{}, &history::Version::index);
+    const auto twice = std::ranges::unique(versions, {}, &history::Version::index);  // by two names
+    versions.erase(twice.begin(), twice.end());
   }
   return items;
 }
@@ -40,6 +54,16 @@ const history::Version* NewestPut(const ItemVersions& versions, const v1::AsOf& 
     return !one.deleted && IsAtOrBefore(one, as_of);
   });
   return found == versions.end() ? nullptr : &*found;
+}
+
+const history::Version* VersionAt(const ItemVersions& versions, uint64_t index) {
+  const auto at = FirstAtOrBefore(versions, index);
+  return at == versions.end() ? nullptr : &*at;
+}
+
+const history::Version* VersionAfter(const ItemVersions& versions, uint64_t index) {
+  const auto at = FirstAtOrBefore(versions, index);
+  return at == versions.begin() ? nullptr : &*std::prev(at);
 }
 
 uint64_t LastOwnVersion(const ItemVersions& versions, uint64_t held) {

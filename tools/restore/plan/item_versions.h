@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "tools/common/history/log_reader.h"
@@ -18,13 +19,17 @@ namespace kembar::restore {
 
 using history::ItemVersions;
 
-// Returns all versions of all items that begin with `prefix`. An empty package means all.
+using PrefixOrNames = std::variant<std::string, std::vector<std::string>>;  // as in HistoryQuery
+// Returns all versions of these items. An empty package means all.
 Result<std::map<std::string, ItemVersions>> ListVersions(history::LogReader* log,
                                                          const std::string& package,
-                                                         const std::string& prefix,
+                                                         const PrefixOrNames& which,
                                                          const v1::AsOf& as_of, bool with_payload);
 bool IsAtOrBefore(const history::Version& version, const v1::AsOf& as_of);
 const history::Version* NewestPut(const ItemVersions& versions, const v1::AsOf& as_of);
+// The version that is current at the record `index`, and the one that follows it. Null: none.
+const history::Version* VersionAt(const ItemVersions& versions, uint64_t index);
+const history::Version* VersionAfter(const ItemVersions& versions, uint64_t index);
 
 // The last record at which a package had an item, and the time when it lost it.
 struct HeldUntil {

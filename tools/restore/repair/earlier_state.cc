@@ -17,13 +17,6 @@ using history::AtIndex, history::Version;
 // The node searches all packages for each key. So for more keys, it is faster to read the table.
 constexpr size_t kKeysSearchedMax = 16;
 
-// The version that follows the record `index`. Null: there is none.
-const Version* VersionAfter(const ItemVersions& versions, uint64_t index) {
-  const auto older = std::ranges::partition_point(
-      versions, [index](const Version& one) { return one.index > index; });
-  return older == versions.begin() ? nullptr : &*std::prev(older);
-}
-
 // The record that has ended the row. Null: it lives on, or has come back as it was. A move to
 // another package is a deletion that a put follows at once.
 const Version* EndOfRow(const ItemVersions& versions, uint64_t put) {
@@ -190,6 +183,12 @@ capture::Row EarlierState::OwnValues(const FittedRow& row) const {
 
 Status EarlierState::Add(WantedRow* row) {
   ASSIGN_OR_RETURN(row->fitted, fitter_->Fit(row->put, AsOf(*row)));
+  // A row may be very large, so only the fitted one is kept, and what is still to be read.
+  const std::string logged_payload = std::exchange(row->put.payload, {});
+  if (options_.given.empty()) row->fitted.logged = {};
+  for (Version& version : row->versions) {
+    if (options_.named.empty()) std::string().swap(version.payload);
+  }
   const TableName logged = ParseItem(row->put.item).table;
   if (row->fitted.path == nullptr) {
     if (row->is_gone) return {};
@@ -203,7 +202,7 @@ Status EarlierState::Add(WantedRow* row) {
   if (row->is_gone && (table.name != logged || !row->fitted.path->keeps_key())) return {};
   if (table.key.empty()) {
     const std::string payload = PayloadOf(OwnValues(row->fitted));
-    if (row->is_gone && payload != row->put.payload) return {};
+    if (row->is_gone && payload != logged_payload) return {};
     EqualRowsHistory& equal = HistoryOf(table).equal_rows[capture::StoredDigest(payload)];
     if (equal.wanted == nullptr || equal.wanted->is_gone)
       equal = {OriginOf(*row), payload, equal.undo, 0, row, equal.gone};

@@ -29,7 +29,7 @@ struct WantedRow {
   // The hash of a later state that is no work: the deletion of its parent has only detached it.
   std::optional<Digest> detached = {};
   bool is_parent = false;  // only another row needs it, so it is never updated
-  FittedRow fitted = {};   // EarlierState fills it
+  FittedRow fitted = {};   // EarlierState fills it, and drops the payloads that it does not need
 
   // The last record at which the row was as `put` has it. Nothing: it still is.
   std::optional<uint64_t> Until() const;

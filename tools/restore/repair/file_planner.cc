@@ -21,12 +21,6 @@ namespace {
 using history::Version;
 using PathState = FileOfRow::State;
 
-const Version* VersionAt(const ItemVersions& versions, uint64_t index) {
-  const auto found =
-      std::ranges::find_if(versions, [index](const Version& one) { return one.index <= index; });
-  return found == versions.end() ? nullptr : &*found;
-}
-
 bool LeadAlike(const Attachment& a, const Attachment& b) {
   return std::tie(a.row, a.document, a.folder, a.stated) ==
          std::tie(b.row, b.document, b.folder, b.stated);
@@ -208,31 +202,18 @@ void FilePlanner::ForgetLog() {
   files_.clear();
 }
 
-// A name that ends with a slash stands for all items below it. All begin with `family`.
-Status FilePlanner::Read(const std::string& package, const std::string& family,
-                         std::set<std::string> names, ItemsByPrefix* known) {
-  constexpr size_t kNamesAskedMax = 100;  // for more, one listing is faster
+// A name that ends with a slash stands for all items below it.
+Status FilePlanner::Read(const std::string& package, std::set<std::string> names,
+                         ItemsByPrefix* known) {
   std::erase_if(names, [known](const std::string& one) { return !known->try_emplace(one).second; });
-  const bool many = names.size() > kNamesAskedMax;
-  for (const std::string& prefix : many ? std::set{family} : names) {
-    const auto take = [&](const Version& one) {
-      for (size_t end = 1; end <= one.item.size(); ++end) {
-        if (end < one.item.size() && one.item[end - 1] != '/') continue;
-        const std::string name = one.item.substr(0, end);
-        if (many ? names.contains(name) : name == prefix) (*known)[name][one.item].push_back(one);
-      }
-      return Status();
-    };
-    RETURN_IF_ERROR(log_->List({.package = package,
-                                .item_prefix = prefix,
-                                .versions_max = history::kAllVersions,
-                                .with_payload = true,
-                                .deleted = true},
-                               take));
-  }
-  for (const std::string& name : names) {
-    for (auto& [item, versions] : known->at(name))
-      std::ranges::sort(versions, std::greater{}, &Version::index);
+  ASSIGN_OR_RETURN(const auto items,
+                   ListVersions(log_, package, std::vector(std::from_range, names), {}, true));
+  for (const auto& [item, versions] : items) {
+    for (size_t end = 1; end <= item.size(); ++end) {
+      if (end < item.size() && item[end - 1] != '/') continue;
+      const std::string name = item.substr(0, end);
+      if (names.contains(name)) (*known)[name][item] = versions;
+    }
   }
   return {};
 }
@@ -261,7 +242,7 @@ Status FilePlanner::FollowNumbers(const FileNumbers& numbers, std::vector<RowWit
   while (!next.empty()) {
     std::set<std::string> names;
     for (const auto& one : next) names.insert(AttachmentsOf(one.second));
-    RETURN_IF_ERROR(Read(kNoPackage, kAttachmentPrefix, std::move(names), &numbers_));
+    RETURN_IF_ERROR(Read(kNoPackage, std::move(names), &numbers_));
     for (const auto& [at, number] : std::exchange(next, {})) {
       RowWithFiles& row = (*rows)[at];
       ASSIGN_OR_RETURN(const RowsOfNumber found,
@@ -403,7 +384,7 @@ Status FilePlanner::Find(const mapping::Mapping& mapping, const FileNumbers& num
       names.insert(lead.name);
     }
   }
-  RETURN_IF_ERROR(Read("", kDocumentPrefix, std::move(names), &documents_));
+  RETURN_IF_ERROR(Read("", std::move(names), &documents_));
   // Rows of several changes may have had different files at one path. Only one can come back.
   std::map<std::string, Digest> claimed;
   for (size_t at = 0; at < rows->size(); ++at) {

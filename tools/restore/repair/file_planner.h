@@ -148,8 +148,7 @@ class FilePlanner {
   };
 
   void OpenFolder();
-  Status Read(const std::string& package, const std::string& family, std::set<std::string> names,
-              ItemsByPrefix* known);
+  Status Read(const std::string& package, std::set<std::string> names, ItemsByPrefix* known);
   Status FollowNumbers(const FileNumbers& numbers, std::vector<RowWithFiles>* rows,
                        std::vector<std::vector<Lead>>* leads);
   Result<std::vector<Lead>> LeadsOfPackage(const mapping::Mapping& mapping,

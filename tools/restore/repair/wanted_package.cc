@@ -2,7 +2,7 @@
 #include "tools/restore/repair/wanted_package.h"
 
 #include <algorithm>
-#include <iterator>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -48,21 +48,31 @@ class PackageHistoryReader {
     return found;
   }
 
-  // The versions of one item, with payloads. A search of all packages is slow, so it comes last.
+  // Reads these items for VersionsOf, in few calls. A search of all packages is slow, so it is only
+  // for those that are elsewhere.
+  Status ReadAhead(const std::vector<std::string>& items) {
+    ASSIGN_OR_RETURN(auto own, ListVersions(&log_, package_, items, {}, true));
+    ASSIGN_OR_RETURN(auto outside, ListVersions(&log_, kNoPackage, items, {}, true));
+    std::map<uint64_t, std::string> deleted;
+    std::vector<std::string> elsewhere;
+    for (const std::string& item : items) {
+      Versions& all = ahead_[item] = std::move(own[item]);
+      all.append_range(std::views::as_rvalue(outside[item]));
+      std::ranges::sort(all, std::greater{}, &Version::index);
+      if (all.empty()) elsewhere.push_back(item);
+      if (!all.empty() && all.front().deleted) deleted[all.front().index] = item;
+    }
+    ASSIGN_OR_RETURN(const auto moves, FindMoves(&log_, deleted));
+    for (const auto& move : moves) elsewhere.push_back(deleted.at(move.first));
+    ASSIGN_OR_RETURN(auto found, ListVersions(&log_, "", elsewhere, {}, true));
+    for (const std::string& item : elsewhere) ahead_[item] = std::move(found[item]);
+    return {};
+  }
+
+  // The versions of one item, with payloads.
   Result<Versions> VersionsOf(const std::string& item) {
-    Versions all;
-    for (const std::string& package : {package_, std::string(kNoPackage)}) {
-      ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, package, item, {}, true));
-      std::ranges::move(listed[item], std::back_inserter(all));
-    }
-    std::ranges::sort(all, std::greater{}, &Version::index);
-    if (!all.empty() && !all.front().deleted) return all;
-    if (!all.empty()) {
-      ASSIGN_OR_RETURN(const auto moves, FindMoves(&log_, {{all.front().index, item}}));
-      if (moves.empty()) return all;
-    }
-    ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, "", item, {}, true));
-    return std::move(listed[item]);
+    if (!ahead_.contains(item)) RETURN_IF_ERROR(ReadAhead({item}));
+    return std::move(ahead_.extract(item).mapped());
   }
 
   // The rows of the table of files that had this number when it lost the last of them.
@@ -132,6 +142,7 @@ class PackageHistoryReader {
   const std::string name_;
   history::LogReader log_;
   const std::string package_;
+  std::map<std::string, Versions> ahead_;  // by item
 };
 
 // Collects a WantedPackage.
@@ -174,6 +185,7 @@ class WantedFinder {
       return WrongUsage(Msg("--keep: {} has no item {} at that recovery point", {package_, item}),
                         Msg());
     }
+    RETURN_IF_ERROR(reader_->ReadAhead({std::from_range, std::views::keys(documents_)}));
     for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
     const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
     found_.as_of = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
@@ -216,7 +228,10 @@ class WantedFinder {
 
   Status AddNeeds(const v1::AsOf& item_as_of) {
     ASSIGN_OR_RETURN(const client::Needs needs, reader_->Needs(item_as_of));
-    for (const auto& row : needs.rows) RETURN_IF_ERROR(AddOutsideRow(row.first, held_));
+    std::vector<std::string> rows(std::from_range, std::views::keys(needs.rows));
+    std::erase_if(rows, [this](const std::string& row) { return wanted_.rows.contains(row); });
+    RETURN_IF_ERROR(reader_->ReadAhead(rows));
+    for (const std::string& row : rows) RETURN_IF_ERROR(AddOutsideRow(row, held_));
     for (const auto& [item, need] : needs.documents) {
       if (auto& stated = Want(item, held_); stated.empty()) stated = need.stated;
     }

@@ -33,6 +33,10 @@ class FakeLog : public LogReader {
     for (const Version& version : records_) {
       if (version.index > End(query.as_of)) continue;
       if (!query.package.empty() && version.package != query.package) continue;
+      const auto selects = [&version](const std::string& name) {
+        return name.ends_with('/') ? version.item.starts_with(name) : version.item == name;
+      };
+      if (!query.names.empty() && std::ranges::none_of(query.names, selects)) continue;
       if (version.item.starts_with(query.item_prefix)) found.push_back(version);
     }
     std::stable_sort(found.begin(), found.end(), [](const Version& a, const Version& b) {

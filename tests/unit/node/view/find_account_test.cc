@@ -13,6 +13,7 @@
 #include "replicator/health/evidence/reports.h"
 #include "replicator/health/recovery/recovery_text.h"
 #include "replicator/health/recovery/takeovers.h"
+#include "replicator/plan/package_links.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"
 
@@ -46,6 +47,43 @@ struct QueryCounter final : LogHistory {
   LogHistory* log;
   size_t queries = 0;
 };
+
+class PackageLinksTest : public ::testing::Test, protected MemoryLog {
+ protected:
+  void Put(const std::string& item, const std::string& payload) {
+    Record record;
+    record.package = kNoPackage;
+    record.item = item;
+    record.payload = payload;
+    record.kind = RecordKind::kPut;
+    record.batch_end = true;
+    AppendRecord(std::move(record));
+  }
+  // Gives the package further files, and counts the queries for all of them.
+  size_t QueriesWith(uint64_t files) {
+    for (; files_ < files; ++files_) {
+      const std::string number = std::to_string(files_), document = "document/" + number;
+      Put(document, "");
+      Put(AttachmentItem({HolderOfPackage("p/1"), 2 * files_}),
+          EncodeAttachment({"row/s.t/" + number, "p/1", {{"s.f", number}}}));
+      Put(AttachmentItem({HolderOfNumber("s.f", number), 2 * files_ + 1}),
+          EncodeAttachment({"row/s.f/" + number, kNoPackage, {}, document}));
+    }
+    LocalLogHistory log(&store_, {.log = kLog});
+    QueryCounter counter(&log);
+    const auto read = PackageLinks::Read(&counter, "p/1", last_, PackageLinks::With::kContents);
+    EXPECT_EQ(read->links().documents.size(), files);
+    EXPECT_EQ(read->versions().size(), 3 * files);
+    return counter.queries;
+  }
+
+  uint64_t files_ = 0;
+};
+
+TEST_F(PackageLinksTest, MoreFilesNeedNoMoreQueries) {
+  const size_t few = QueriesWith(2);
+  EXPECT_EQ(QueriesWith(200), few);
+}
 
 class FindAccountTest : public ::testing::Test, protected MemoryLog {
  protected:
