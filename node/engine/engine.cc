@@ -180,8 +180,10 @@ Ticket Engine::Append(const std::string& log, AppendRequest request, ReplyFn don
   const Ticket ticket = request.ticket = next_ticket_++;
   Status status = CheckAppendForm(request);
   if (const MutexLock lock(&mutex_); status.ok() && jobs_.size() >= options_.queue_max) {
-    status = Status(Code::kUnavailable, Msg("this node is too busy: its queue is full"),
-                    Msg("retry with the same position in a moment"));
+    status =
+        Status(Code::kUnavailable,
+               Msg("this node is too busy: its queue of {} jobs is full", {options_.queue_max}),
+               Msg("retry with the same position in a moment"));
   }
   if (status.ok()) {
     PostOrder(log, std::move(request), ticket, std::move(done));

@@ -268,7 +268,8 @@ class AdminService final : public v1::Admin::Service {
       order.state.actor = gate_.Actor(*call, order.state.actor);
       order.state.approved_by.clear();  // only this node says who has approved
       if (request->signed_order().size() > kSignedOrderBytesMax) {
-        return kembar::Status(Code::kInvalid, Msg("signed_order: too long"));
+        return kembar::Status(Code::kInvalid,
+                              Msg("signed_order: more than {} bytes", {kSignedOrderBytesMax}));
       }
       if (!request->signed_order().empty()) order.state.order = request->signed_order();
       ASSIGN_OR_RETURN(const auto before, engine_->ReadStatus(log));

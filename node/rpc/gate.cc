@@ -13,6 +13,7 @@
 #include "replicator/base/join.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/texts.h"
 
 namespace kembar {
 namespace {
@@ -72,8 +73,11 @@ Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& 
   const auto counted = of_.find(caller);
   const bool too_many = counted != of_.end() && counted->second >= each_caller_;
   if (too_many || foreign_ + foreign > kForeignShares * each_caller_) {
-    const Msg why = too_many ? Msg("{} has too many unread answers", {caller})
-                             : Msg("other institutions have too many unread answers");
+    const Msg why = too_many ? Msg("{} has reached its limit of {} calls with unread answers",
+                                   {caller, CountMsg(each_caller_)})
+                             : Msg("other institutions have reached their limit of {} calls with "
+                                   "unread answers",
+                                   {CountMsg(kForeignShares * each_caller_)});
     ReportRefusal(RefusalKind::kStream, CallerOf(call), why.English());
     return Status(Code::kFull, why, Msg("read them to their end, or cancel them"));
   }

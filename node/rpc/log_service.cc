@@ -13,6 +13,7 @@
 #include "proto/wire/gathered_watch.h"
 #include "proto/wire/limits.h"
 #include "replicator/log/items.h"
+#include "replicator/text/texts.h"
 
 namespace kembar {
 namespace {
@@ -34,6 +35,15 @@ void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out
   out->set_uncommitted(reply.uncommitted);
 }
 
+Status CheckParsed(const v1::AppendRequest& request) {
+  const auto& unknown = v1::AppendRequest::GetReflection()->GetUnknownFields(request);
+  if (unknown.empty() || unknown.field(0).number() != kRefusedField) return {};
+  return {Code::kInvalid,
+          Msg("the append is malformed, or has more than {} drafts and documents in all",
+              {CountMsg(kMessageElementsMax)}),
+          Msg("append it in smaller batches")};
+}
+
 Result<AppendRequest> AppendOf(v1::AppendRequest* request, Sight of_call) {
   AppendRequest append;
   RETURN_IF_ERROR(FromProto(request, &append));
@@ -50,6 +60,7 @@ struct LogService final : v1::Log::AsyncService {
 
   Status OnAppend(const std::shared_ptr<AppendCall>& call) {
     v1::AppendRequest& request = call->request;
+    RETURN_IF_ERROR(CheckParsed(request));
     ASSIGN_OR_RETURN(const std::string log,
                      parts.gate->LogToAppend(call->context, request.log(), request.source()));
     ASSIGN_OR_RETURN(AppendRequest append, AppendOf(&request, SightOf(call->context)));
@@ -164,6 +175,7 @@ class AppendStream final : public AsyncCall {
   }
 
   Status Append(v1::AppendRequest* request, bool first, Pending* pending) {
+    RETURN_IF_ERROR(CheckParsed(*request));
     // The caller's right is checked once for each message, and again when log or source change.
     pending->log = request->log();
     if (first || request->log() != last_log_ || request->source() != last_source_) {

@@ -61,6 +61,10 @@ inline bool HasFewElements(grpc::ByteBuffer* bytes, const google::protobuf::Desc
   return CountElements(&in, type, &left);
 }
 
+// gRPC hides why it could not parse the request of an asynchronous call. So a refused append gets
+// to the service, without its contents and with only this unknown field.
+inline constexpr int kRefusedField = (1 << 29) - 1;
+
 }  // namespace kembar
 
 namespace grpc {
@@ -75,13 +79,18 @@ class SerializationTraits<
   }
   static Status Deserialize(ByteBuffer* bytes, T* message) {
     // Generated code passes some messages as MessageLite, but all of ours have a descriptor.
-    const auto& type = *static_cast<google::protobuf::Message*>(message)->GetDescriptor();
+    auto* const whole = static_cast<google::protobuf::Message*>(message);
+    const auto& type = *whole->GetDescriptor();
     if (kembar::HasFewElements(bytes, type))
       return GenericDeserialize<ProtoBufferReader, T>(bytes, message);
-    gpr_log(GPR_ERROR, "message_refused type=%s: it is malformed or has too many elements",
-            type.name().c_str());
+    const char* const why =
+        "the message is malformed, or its lists have more than 600,000 elements";
+    gpr_log(GPR_ERROR, "message_refused type=%s: %s", type.name().c_str(), why);
     bytes->Clear();
-    return {StatusCode::INVALID_ARGUMENT, "the message is malformed or has too many elements"};
+    if (type.name() != "AppendRequest") return {StatusCode::INVALID_ARGUMENT, why};
+    whole->Clear();
+    whole->GetReflection()->MutableUnknownFields(whole)->AddVarint(kembar::kRefusedField, 1);
+    return Status::OK;
   }
 };
 

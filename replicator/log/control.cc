@@ -163,9 +163,10 @@ Status ValidateNodeName(std::string_view name) {
     return byte > 0x20 && byte != 0x7f;
   });
   if (!name.empty() && name.size() <= kNameBytesMax && printable) return {};
-  return {Code::kInvalid,
-          Msg("node name \"{}\" is empty, too long, or has a space or control character",
-              {Escape(name.substr(0, 80))})};
+  return {
+      Code::kInvalid,
+      Msg("node name \"{}\" is empty, longer than {} bytes, or has a space or control character",
+          {Escape(name.substr(0, 80)), kNameBytesMax})};
 }
 
 Status ValidateConfig(const Config& config) {
@@ -177,7 +178,8 @@ Status ValidateConfig(const Config& config) {
   for (const Member& member : config.Nodes()) {
     RETURN_IF_ERROR(ValidateNodeName(member.name));
     if (member.address.size() > kNameBytesMax) {
-      return {Code::kInvalid, Msg("the address of node {} is too long", {member.name})};
+      return {Code::kInvalid,
+              Msg("the address of node {} is longer than {} bytes", {member.name, kNameBytesMax})};
     }
     if (!names.insert(member.name).second) {
       return {Code::kInvalid, Msg("node {} is named twice", {member.name})};

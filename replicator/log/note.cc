@@ -167,7 +167,7 @@ Result<SignedNote> ParseNote(std::string_view text) {
   SignedNote note{std::string(text.substr(0, blank + 1)), {}};
   for (text.remove_prefix(blank + 2); !text.empty();) {
     if (note.signatures.size() == kNoteSignaturesMax)
-      return refuse(Msg("it has too many signatures"));
+      return refuse(Msg("it has more than {} signatures", {kNoteSignaturesMax}));
     const std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(line.size() + 1);
     Result<NoteSignature> signature = ParseSignatureLine(line);

@@ -46,7 +46,7 @@ bool HasOwnCosts(const PasswordHash& stored) {
 template <class Read>
 Status ReadPagePayload(std::string_view payload, const Msg& what, const Read& read) {
   if (payload.size() > kPagePayloadBytesMax)
-    return {Code::kCorrupt, Msg("{} is too large", {what})};
+    return {Code::kCorrupt, Msg("{} has more than {} bytes", {what, kPagePayloadBytesMax})};
   try {
     read(ParseJson(payload));
   } catch (const nlohmann::json::exception&) {

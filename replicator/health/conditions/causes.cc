@@ -138,11 +138,11 @@ constexpr CauseRow kCauseRows[] = {
                     "file, add it to exclude in agent.toml instead"))},
     {Cause::kFileTooLarge,
      OfFiles(
-         MsgPattern("a file is too large for Kembar. Move it out of the uploads folder, or back it "
+         MsgPattern("a file is larger than 58 GiB. Move it out of the uploads folder, or back it "
                     "up separately and add it to exclude in agent.toml"))},
     {Cause::kPathTooLong,
-     OfFiles(MsgPattern("a path is too long, or has too many folders. Have SPSE's administrator "
-                        "shorten it"))},
+     OfFiles(MsgPattern("a path has more than 4,096 bytes, or 200 levels of folders. Have SPSE's "
+                        "administrator shorten it"))},
     {Cause::kPathTaken,
      OfFiles(
          MsgPattern("another captured folder has a different file under the same path. Mount both "

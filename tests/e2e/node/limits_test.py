@@ -30,7 +30,7 @@ class LimitsTest(ClusterTest):
         many = b"".join(data(2, data(1, f"n{i}") + data(2, "h:1")) for i in range(100))
         orders = [("CreateLog", data(1, "lain") + data(2, config()) + data(3, big), "longer than"),
                   ("CreateLog", data(1, "lain") + data(2, config(more=many)), "more than 64 nodes"),
-                  ("CreateLog", data(1, "lain") + data(2, config(big)), "address of node tebo is too long"),
+                  ("CreateLog", data(1, "lain") + data(2, config(big)), "address of node tebo is longer than 1024 bytes"),
                   ("ChangeConfig", data(1, LOG) + data(2, config()) + data(3, big), "actor: longer than"),
                   ("Promote", data(1, LOG) + epoch + data(3, data(2, "tebo") + data(3, config()) + data(7, big)),
                    "longer than"),

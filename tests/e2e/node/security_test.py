@@ -457,6 +457,7 @@ class SecurityTest(ClusterTest):
         self.assertLess(int(facts["VmRSS"].split()[0]), 512 << 10, "KiB")
         wait_for("the reader to be named", lambda: f"stream_refused caller=spiffe://{JAMBI}/person/budi"
                  in tebo.log_tail(50))
+        self.assertRegex(tebo.log_tail(50), r"its limit of [\d,]+ calls")
         for connection in connections:
             connection.close()
 

@@ -5,6 +5,7 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 
 #include "node/rpc/services.h"
@@ -124,6 +125,19 @@ TEST_P(LogHistoryTest, ListsByNameAndTheNewestFirst) {
   EXPECT_THAT(Versions({.as_of = 7, .package_prefix = "p/2"}), ElementsAre("c@5="));
   EXPECT_THAT(Versions({"", "", 0}), IsEmpty());
   EXPECT_THAT(Versions({"p/9", "", 7}), IsEmpty());
+}
+
+TEST_P(LogHistoryTest, ListsWholeNamesAndFolders) {
+  for (const char* item : {"ab", "d/1", "d/2", "d1"}) Append({.package = "p/2", .item = item});
+  HistoryQuery query{.as_of = last_, .with_payload = true, .names = {"c", "none", "d/", "a"}};
+  EXPECT_THAT(Versions(query), ElementsAre("c@5=c1", "d/1@9=", "d/2@10=", "a@7=a3"));
+  query.names.insert(query.names.begin() + 1, 2'500, "none");
+  EXPECT_THAT(Versions(query), ElementsAre("c@5=c1", "d/1@9=", "d/2@10=", "a@7=a3"));
+  query.any_order = true;
+  EXPECT_THAT(Versions(query), UnorderedElementsAre("c@5=c1", "d/1@9=", "d/2@10=", "a@7=a3"));
+  query.any_order = false;
+  most_ = 1;
+  EXPECT_THAT(Versions(query), ElementsAre("c@5=c1"));
 }
 
 TEST_P(LogHistoryTest, SelectsLivingAndReferringItems) {
@@ -283,6 +297,18 @@ TEST_F(LogReaderTest, OnlyWhatACommandCopiesIsOneOfItsLosses) {
   EXPECT_EQ(skipped_.size(), 1U);
 }
 
+TEST_F(LogReaderTest, AStreamedAppendWithTooManyDraftsIsRefusedWithTheLimit) {
+  v1::AppendRequest append;
+  append.set_log("tebo");
+  for (int i = 0; i <= kMessageElementsMax; ++i) append.add_drafts();
+  grpc::ClientContext context;
+  const auto stream = stubs_->log->AppendStream(&context);
+  stream->Write(append);
+  v1::AppendResponse response;
+  EXPECT_FALSE(stream->Read(&response));
+  EXPECT_THAT(stream->Finish().error_message(), testing::HasSubstr("more than 600,000 drafts"));
+}
+
 // A node whose disk hangs: it answers pings, and no listing.
 class HangingNodeTest : public ::testing::Test, public v1::Tender::Service {
  protected:
@@ -314,6 +340,46 @@ class HangingNodeTest : public ::testing::Test, public v1::Tender::Service {
   client::ChannelPool channels_;
   std::shared_ptr<client::NodeStubs> stubs_;
 };
+
+// Its log has each item that is asked for, and one more with a longer name.
+class CountingNodeTest : public HangingNodeTest {
+ protected:
+  grpc::Status ListItems(grpc::ServerContext*, const v1::ListItemsRequest* request,
+                         grpc::ServerWriter<v1::ListItemsResponse>* writer) override {
+    ++calls_;
+    v1::ListItemsResponse answer;
+    answer.set_by_names(knows_names_);
+    std::vector<std::string> items = {request->item_prefix(), request->item_prefix() + ".bak"};
+    if (knows_names_) items.assign_range(request->names());
+    for (const std::string& item : items) {
+      answer.add_items()->set_item(item);
+      answer.mutable_items()->rbegin()->set_kind(v1::RECORD_KIND_DELETE);
+    }
+    writer->Write(answer);
+    return grpc::Status::OK;
+  }
+  int CallsToList(int count) {
+    HistoryQuery query;
+    for (int n = 0; n < count; ++n) query.names.push_back("document/" + std::to_string(n));
+    std::vector<std::string> listed;
+    EXPECT_OK(history::LogReader(stubs_, "tebo").Versions(query, [&listed](const auto& one) {
+      listed.push_back(one.item);
+      return true;
+    }));
+    EXPECT_EQ(listed, query.names);
+    return calls_;
+  }
+
+  std::atomic<int> calls_ = 0;
+  std::atomic<bool> knows_names_ = true;
+};
+
+TEST_F(CountingNodeTest, ManyNamesNeedFewCalls) { EXPECT_EQ(CallsToList(3'000), 3); }
+
+TEST_F(CountingNodeTest, ANodeThatKnowsNoNamesIsAskedForEach) {
+  knows_names_ = false;
+  EXPECT_EQ(CallsToList(5), 5);
+}
 
 TEST_F(HangingNodeTest, TheDeadlineEndsTheWait) {
   EXPECT_EQ(ListWith({.left_ms = [] { return 50; }}).message(), ReadRules::TooLate().message());

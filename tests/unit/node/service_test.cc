@@ -287,12 +287,12 @@ TEST_F(ServiceTest, MessagesThatCouldGrowWithoutBoundAreRefused) {
   EXPECT_EQ(tebo_.log->Append(&compressed, append, &response).error_code(),
             grpc::StatusCode::UNIMPLEMENTED);
   stuff(append.mutable_drafts(0));
-  EXPECT_FALSE(Append(tebo_, append, &response).ok());
+  EXPECT_THAT(Append(tebo_, append, &response).message(), HasSubstr("more than 600,000"));
   v1::StatusRequest question;
   v1::StatusResponse status;
   stuff(&question);
   EXPECT_THAT(tebo_.admin->Status(&synchronous, question, &status).error_message(),
-              HasSubstr("too many elements"));
+              HasSubstr("more than 600,000"));
   append = Request(1);
   append.mutable_drafts(0)->set_payload(std::string(2 << 20, '\0'));
   EXPECT_OK(Append(tebo_, append, &response));
