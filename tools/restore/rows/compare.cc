@@ -2,8 +2,8 @@
 #include "tools/restore/rows/compare.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
+#include <ranges>
 #include <tuple>
 
 #include "replicator/base/bytes.h"
@@ -15,6 +15,7 @@
 #include "tools/restore/rows/float_text.h"
 #include "tools/restore/rows/log_sums.h"
 #include "tools/restore/rows/migration.h"
+#include "tools/restore/rows/package_rows.h"
 #include "tools/restore/rows/standby.h"
 #include "tools/restore/rows/value_sums.h"
 
@@ -48,6 +49,7 @@ struct ComparedTable {
   bool read = false;  // the table exists with its key and holds rows itself
   TableFinding finding;
   std::optional<ValueSums> sums = {};  // of the missing and the extra rows
+  LoggedRows logged = {};              // only if some packages are compared
 
   ValueSums& Sums() {
     if (!sums) sums.emplace(shape != nullptr ? sql::PayloadColumns(*shape) : columns);
@@ -83,25 +85,22 @@ class Comparer {
     logged_ = std::move(begun);
     report_.boundary = captured_.boundary;
     RETURN_IF_ERROR(ReadCatalog());
-    RETURN_IF_ERROR(SumBothSides());
-    const std::optional<uint64_t> suspects = database_.Suspects(logged_->sums());
-    const uint64_t rounds = suspects ? 1 + *suspects / kRowsAtOnce : 0;
     ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection_, captured_));
-    RETURN_IF_ERROR(CompareSuspectRows(floats, rounds));
+    // Rows that a migration is moving can only be fitted all together.
+    const bool narrow = !only_.empty() && !only_.contains(kNoPackage) && migration_.tables.empty();
+    RETURN_IF_ERROR(narrow ? ComparePackages(floats) : CompareAll(floats));
     for (const std::string& package : only_) {
       // A misspelt package must not be reported as identical.
       if (packages_.contains(package)) continue;
       return Status(Code::kNotFound, Msg("package {} is neither in the log nor in {}",
                                          {package, connection_->where()}));
     }
-    if (suspects) RETURN_IF_ERROR(AddTitles());
+    if (listed_ > 0) RETURN_IF_ERROR(AddTitles());
     Finish();
     return std::move(report_);
   }
 
  private:
-  using Payloads = std::unordered_multimap<std::string, std::string>;  // by item
-
   // ---- What is compared ----
 
   Status ReadCatalog() {
@@ -155,7 +154,68 @@ class Comparer {
     return {};
   }
 
+  // ---- Some packages ----
+
+  Status ComparePackages(const FloatText& floats) {
+    ASSIGN_OR_RETURN(needs_, log_->NeedsOf(history::AtIndex(captured_.boundary.index),
+                                           {only_.begin(), only_.end()}));
+    std::map<std::string, std::vector<std::string>> names;  // by package
+    for (const auto& [item, package] : needs_->rows) names[package].push_back(item);
+    for (const std::string& package : only_) names[package] = {kRowPrefix};
+    const auto keep = [this](const history::Version& version, const ItemName& name) {
+      ++packages_[version.package].logged;
+      tables_[name.table].logged.emplace(version.item, std::pair(version, name));
+      return Status::Ok();
+    };
+    for (const auto& [package, some] : names) {
+      const history::ListQuery query{.package = package, .in_log_order = true, .names = some};
+      RETURN_IF_ERROR(ReadSuspects(floats, query, keep));
+    }
+    // Rows may name a package whose own row is gone.
+    for (const auto& [rule, package] : std::views::cartesian_product(mapping_.packages(), only_)) {
+      if (!package.starts_with(rule.prefix)) continue;
+      if (const auto key = RowKeyValues(package.substr(rule.prefix.size())))
+        keys_[rule.table].insert(*key);
+    }
+    std::multimap<size_t, ComparedTable*> by_rank;  // parents first
+    for (auto& [name, table] : tables_)
+      by_rank.emplace(table.read ? mapping_.Rank(mapping_.RuleTable(*table.shape)) : 0, &table);
+    for (const auto& [rank, table] : by_rank) RETURN_IF_ERROR(CompareInPackages(floats, table));
+    return {};
+  }
+
+  Status CompareInPackages(const FloatText& floats, ComparedTable* table) {
+    constexpr size_t kRowsSearchedMax = 16;  // for more, the node lists the table faster
+    PayloadsByItem here;
+    if (table->read) {
+      ASSIGN_OR_RETURN(here, ReadPackageRows(connection_, mapping_, *table->shape, table->columns,
+                                             table->logged, &keys_));
+    }
+    table->finding.identical = table->finding.rows = here.size();
+    for (const auto& [item, row] : table->logged)
+      RETURN_IF_ERROR(Match(row.first, row.second, &here));
+    if (here.empty()) return {};
+    // A row is not extra if the log has it in another package. Its differences are reported there.
+    const auto match = [&](const history::Version& version, const ItemName& name) {
+      return here.contains(version.item) && !Wanted(version.package) ? Match(version, name, &here)
+                                                                     : Status();
+    };
+    history::ListQuery query{.in_log_order = true,
+                             .names = {std::from_range, std::views::keys(here)}};
+    if (here.size() > kRowsSearchedMax || table->shape->key.empty())
+      query.names = {RowPrefix(table->shape->name)};
+    RETURN_IF_ERROR(ReadSuspects(floats, query, match));
+    for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
+    return {};
+  }
+
   // ---- Are there differences? ----
+
+  Status CompareAll(const FloatText& floats) {
+    RETURN_IF_ERROR(SumBothSides());
+    const std::optional<uint64_t> suspects = database_.Suspects(logged_->sums());
+    return CompareSuspectRows(floats, suspects ? 1 + *suspects / kRowsAtOnce : 0);
+  }
 
   Status SumBothSides() {
     ASSIGN_OR_RETURN(const uint64_t total, EstimateRows(connection_));
@@ -181,14 +241,16 @@ class Comparer {
     return {};
   }
 
-  bool IsSuspect(std::string_view item) const { return database_.Differs(logged_->sums(), item); }
+  // Without sums, each row may differ.
+  bool IsSuspect(std::string_view item) const {
+    return logged_ == nullptr || database_.Differs(logged_->sums(), item);
+  }
 
   // ---- Which rows differ? ----
 
   // Reads the rows of the log that may differ, with numbers as this server writes them.
-  Status ReadSuspects(
-      const FloatText& floats,
-      const std::function<Status(const history::Version&, const ItemName&)>& each) const {
+  Status ReadSuspects(const FloatText& floats, const history::ListQuery& query,
+                      const EachLoggedRow& each) const {
     std::vector<history::Version> waiting;
     std::vector<ItemName> names;
     size_t bytes = 0;
@@ -208,7 +270,7 @@ class Comparer {
       bytes += version.payload.size();
       return waiting.size() < kRewrittenRows && bytes < kRewrittenBytes ? Status() : flush();
     };
-    RETURN_IF_ERROR(ReadLoggedRows(log_, migration_, captured_.boundary.index, true, take));
+    RETURN_IF_ERROR(ReadLoggedRows(log_, migration_, captured_.boundary.index, query, take));
     return flush();
   }
 
@@ -222,16 +284,17 @@ class Comparer {
     }
     // Without disk space for the piles, each round reads both sides.
     for (uint64_t round = 0; round < rounds; ++round) {
-      Payloads here;
+      PayloadsByItem here;
       RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, sql::FoundRow row) {
         if (RoundOf(row.item, rounds) == round && IsSuspect(row.item))
           here.emplace(std::move(row.item), std::move(row.payload));
         return Status::Ok();
       }));
-      RETURN_IF_ERROR(ReadSuspects(floats, [&](const history::Version& version,
-                                               const ItemName& name) {
-        return RoundOf(version.item, rounds) == round ? Match(version, name, &here) : Status::Ok();
-      }));
+      RETURN_IF_ERROR(ReadSuspects(
+          floats, all_rows_, [&](const history::Version& version, const ItemName& name) {
+            return RoundOf(version.item, rounds) == round ? Match(version, name, &here)
+                                                          : Status::Ok();
+          }));
       for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
     }
     return {};
@@ -252,7 +315,7 @@ class Comparer {
       return piles->trouble();
     };
     RETURN_IF_ERROR(
-        ReadSuspects(floats, [&](const history::Version& version, const ItemName& name) {
+        ReadSuspects(floats, all_rows_, [&](const history::Version& version, const ItemName& name) {
           return add(1, version.item, {version.payload, version.package, name.key});
         }));
     RETURN_IF_ERROR(connection_->Execute("SAVEPOINT piles"));
@@ -265,7 +328,7 @@ class Comparer {
 
   Status ComparePiles(uint64_t rounds, sql::SpillPiles* piles) {
     for (uint64_t round = 0; round < rounds; ++round) {
-      Payloads here;
+      PayloadsByItem here;
       RETURN_IF_ERROR(piles->Take(2 * round, [&here](std::string_view records) {
         for (ByteReader reader(records); !reader.rest().empty();) {
           const std::string_view item = reader.Str();
@@ -292,7 +355,7 @@ class Comparer {
   }
 
   // Compares a row of the log with that of the database, and removes the latter from `here`.
-  Status Match(const history::Version& version, const ItemName& name, Payloads* here) {
+  Status Match(const history::Version& version, const ItemName& name, PayloadsByItem* here) {
     const auto found = here->find(version.item);
     if (found == here->end()) return AddMissing(version, name);
     const std::string payload = std::move(found->second);
@@ -454,10 +517,12 @@ class Comparer {
   const std::set<std::string> only_;  // packages that are reported; empty: all
   ExtraRowPlacer placer_;
   const history::OnProgress& progress_;
+  const history::ListQuery all_rows_{.item_prefix = kRowPrefix, .in_log_order = true};
   EachOtherRow each_other_;
   std::map<TableName, ComparedTable> tables_;
   std::map<std::string, PackageTally> packages_;
   std::optional<client::Needs> needs_;  // read when a row of a table of files differs
+  KeysByTable keys_;                    // of the database's rows in `only_`
   RowSums database_;
   std::shared_ptr<LogSums> logged_;
   size_t listed_ = 0;
@@ -484,55 +549,6 @@ Result<CompareReport> RunComparer(postgres::Connection* connection, history::Log
 }
 
 }  // namespace
-
-std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b,
-                                          const std::vector<capture::Column>& types) {
-  std::vector<std::string> columns;
-  for (size_t i = 0; i < a.columns.size(); ++i) {
-    const capture::Value* other = b.Find(a.columns[i]);
-    if (other == nullptr || *other != a.values[i]) columns.push_back(a.columns[i]);
-  }
-  for (const std::string& column : b.columns) {
-    if (a.Find(column) == nullptr) columns.push_back(column);
-  }
-  for (const capture::Column& column : types) {
-    const capture::Value* const one = a.Find(column.name);
-    const capture::Value* const other = b.Find(column.name);
-    if (one == nullptr || other == nullptr || !*one || !*other) continue;
-    const char *x = (*one)->c_str(), *y = (*other)->c_str();
-    const bool same =
-        (column.type == "real" && strtof(x, nullptr) == strtof(y, nullptr)) ||
-        (column.type == "double precision" && strtod(x, nullptr) == strtod(y, nullptr));
-    if (same) std::erase(columns, column.name);
-  }
-  return columns;
-}
-
-Result<std::string> ExtraRowPlacer::Place(const capture::TableShape& table, const std::string& item,
-                                          const capture::Row& row) {
-  index_.Learn(table);
-  const mapping::MemberTable* const member = mapping_->MemberFor(mapping_->RuleTable(table), row);
-  if (const capture::Value owner = member ? member->KeyIn(row) : std::nullopt) {
-    const capture::ValueView key = *owner;
-    // The index must know the parent first. It may be in any partition of its table.
-    for (const auto& [name, shape] : captured_->tables) {
-      const bool is_parent = name == member->parent || mapping_->RuleTable(shape) == member->parent;
-      if (!is_parent || shape.key.size() != 1) continue;
-      const std::string parent_item = RowItem(name, std::span(&*key, 1));
-      if (!placed_.insert(parent_item).second) continue;
-      ASSIGN_OR_RETURN(const auto parent, find_row_(shape, std::string(*key)));
-      if (parent) RETURN_IF_ERROR(Place(shape, parent_item, *parent).status());
-    }
-  }
-  std::string package = index_.Place(table, item, row).NamedPackage();
-  index_.Set(item, package);
-  return package;
-}
-
-bool CompareReport::Identical() const {
-  return differing.empty() && missing.empty() && extra.empty() && sequences_behind.empty() &&
-         std::ranges::all_of(tables, &TableFinding::Equal);
-}
 
 Result<CompareReport> Compare(history::LogReader* log, const CompareOptions& options,
                               const history::OnProgress& progress) {

@@ -4,7 +4,8 @@
 // The rows of the database are encoded as the capture encodes them, and their SHA-256 sums are
 // compared with those in the log. If they differ, both sides are read once more. The comparison
 // needs about 100 MiB of memory, plus the report. If very many rows differ, they wait in a
-// temporary file (spill_file.h). It skips Kembar's own schema.
+// temporary file (spill_file.h). It skips Kembar's own schema. For some packages, only their rows
+// are read on both sides, and compared in memory.
 //
 // Thread-safety: functions use the reader and the connection they are given.
 #pragma once

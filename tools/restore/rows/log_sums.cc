@@ -7,13 +7,12 @@
 namespace kembar::restore {
 
 Status ReadLoggedRows(history::LogReader* log, const Migration& migration, uint64_t boundary,
-                      bool with_payload, const EachLoggedRow& each) {
-  const history::ListQuery query{
-      .item_prefix = kRowPrefix, .as_of = history::AtIndex(boundary), .in_log_order = with_payload};
-  const auto take = [&](history::Version version) -> Status {
+                      history::ListQuery query, const EachLoggedRow& each) {
+  query.as_of = history::AtIndex(boundary);
+  const auto take = [&](history::Version&& version) -> Status {
     const ItemName name = ParseItem(version.item);
     if (name.kind != ItemKind::kRow || history::IsOwn(name.table)) return {};
-    if (with_payload) version.sha256 = capture::StoredDigest(version.payload);
+    if (query.in_log_order) version.sha256 = capture::StoredDigest(version.payload);
     if (ParseKeylessKey(name.key)) version.item = KeylessRowItem(name.table, version.sha256, 1);
     return each(version, name);
   };
@@ -41,7 +40,8 @@ LogSums::LogSums(history::LogReader* log, const Migration& migration, uint64_t b
       sums_.Add(version.item, version.sha256);
       return Status::Ok();
     };
-    return ReadLoggedRows(log, migration, boundary, many_versions, add);
+    return ReadLoggedRows(log, migration, boundary,
+                          {.item_prefix = kRowPrefix, .in_log_order = many_versions}, add);
   });
 }
 

@@ -17,11 +17,12 @@
 
 namespace kembar::restore {
 
-// Reads all rows of the log at that boundary, but those of Kembar's own schema. In a table without
-// a key, equal rows get the same name. The ItemName is the name in the log.
+// Reads the rows of the log at that boundary, but those of Kembar's own schema. In a table without
+// a key, equal rows get the same name. The ItemName is the name in the log. `query` selects them;
+// it has payloads only `in_log_order`. During a migration it must ask for all rows.
 using EachLoggedRow = std::function<Status(const history::Version&, const ItemName&)>;
 Status ReadLoggedRows(history::LogReader* log, const Migration& migration, uint64_t boundary,
-                      bool with_payload, const EachLoggedRow& each);
+                      history::ListQuery query, const EachLoggedRow& each);
 
 // The number of rows in the database, by its statistics.
 Result<uint64_t> EstimateRows(postgres::Connection* connection);
