@@ -4,15 +4,16 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/text/texts.h"
+#include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/login_errors.h"
 #include "tools/common/settings/agent_file.h"
+#include "tools/common/sql/sql.h"
 #include "tools/office/propose/proposal_text.h"
 #include "tools/office/site/live_survey.h"
 #include "tools/office/site/this_server.h"
@@ -137,50 +138,36 @@ std::vector<CheckResult> MappingChecks(const std::string& agent_file) {
   if (!agent.ok() || agent->dsn.empty() || agent->mapping.empty()) return {};
   const std::string& file = agent->mapping;
   const Result<mapping::Mapping> mapping = ReadMappingFile(file);
-  const common::Application application = {agent->dsn, agent->documents};
   if (!mapping.ok()) return {};
+  const auto connection = postgres::OpenForOperator(agent->dsn);
   // The agent's own checks report a server that is away. But its login is not the operator's.
-  const Status login = postgres::OpenForOperator(application.dsn).status();
-  const bool is_refused = login.cause() == Cause::kLoginRefused ||
-                          login.cause() == Cause::kPasswordWanted ||
-                          login.cause() == Cause::kAccessLacking;
-  if (!login.ok() && !is_refused) return {};
-  const Awaiting awaiting(Awaited::kPath, application.dir.empty() ? file : application.dir);
-  const Result<std::unique_ptr<propose::Survey>> survey =
-      login.ok() ? OpenSurvey(application, propose::TablesOfMapping(*mapping)) : login;
-  // The documents may have a mapping of their own. Then this one says nothing about them.
-  const bool own_files =
-      agent->documents_mapping.empty() || agent->documents_mapping == agent->mapping;
-  const bool with_files =
-      !application.dir.empty() && (own_files || mapping->attachments().LeadToFiles());
-  Result<std::vector<CheckResult>> findings =
-      survey.ok() ? propose::CheckMapping(survey->get(), *mapping, with_files) : survey.status();
-  if (findings.ok() && findings->empty()) {
-    const Result<std::vector<Msg>> doubts = propose::DoubtMapping(survey->get(), *mapping);
-    if (!doubts.ok()) findings = doubts.status();
-    for (const Msg& doubt : doubts.ok() ? *doubts : std::vector<Msg>())
-      findings->push_back({"mapping", {}, {Code::kInvalid, doubt}});
+  const Cause cause = connection.status().cause();
+  const bool is_refused = cause == Cause::kLoginRefused || cause == Cause::kPasswordWanted ||
+                          cause == Cause::kAccessLacking;
+  if (!connection.ok() && !is_refused) return {};
+  const auto tables =
+      connection.ok() ? postgres::ListTables(connection->get()) : connection.status();
+  CheckResult check{.what = "mapping", .result = {}, .program = "kembarctl"};
+  if (!tables.ok()) {
+    check.warning =
+        postgres::BriefLoginError(tables.status()).Prepend(Msg("the mapping could not be tested"));
+    return {check};
   }
-  const CheckResult passed{.what = "mapping", .result = {}, .program = "kembarctl"};
-  std::vector<CheckResult> checks;
-  if (!findings.ok())
-    checks.emplace_back(passed).warning = postgres::BriefLoginError(findings.status())
-                                              .Prepend(Msg("the mapping could not be tested"));
-  const auto with_advice = [&file](const Status& found) {
-    return found.Prepend(Msg("the mapping {} does not fit", {file}))
-        .WithHint(HowToReplaceMapping(file));
+  std::set<TableName> absent(std::from_range, propose::TablesOfMapping(*mapping));
+  if (mapping->unit_table()) absent.insert(mapping->unit_table()->table);
+  for (const postgres::TableInfo& table : *tables) absent.erase(table.shape.name);
+  if (absent.empty()) return {check};
+  const Msg what = Msg("the database has no table {}",
+                       {sql::CommaList(absent, std::mem_fn(&TableName::Display))});
+  // Without their table of files, the packages that need it are incomplete.
+  const auto is_in_vain = [&absent](const mapping::AttachmentColumn& rule) {
+    return !rule.optional && absent.contains(rule.to) && !absent.contains(rule.table);
   };
-  for (const CheckResult& one : findings.ok() ? *findings : std::vector<CheckResult>())
-    checks.push_back(
-        {passed.what, with_advice(one.result), with_advice(one.warning), passed.program});
-  if (checks.empty() && own_files) {
-    const Result<propose::MappingGap> gap = propose::FindMappingGap(survey->get(), *mapping);
-    Status& warning = checks.emplace_back(passed).warning;
-    warning = gap.status().Prepend(Msg("the mapping could not be tested"));
-    if (gap.ok() && !gap->files.empty())
-      warning = {Code::kInvalid, gap->ToMsg(), Msg::Plain("sudo kembarctl mapping check " + file)};
-  }
-  return checks.empty() ? std::vector{passed} : checks;
+  (std::ranges::any_of(mapping->attachments().columns(), is_in_vain) ? check.result
+                                                                     : check.warning) =
+      Status(Code::kInvalid, what, HowToReplaceMapping(file))
+          .Prepend(Msg("the mapping {} does not fit", {file}));
+  return {check};
 }
 
 bool OfferProposal(const std::string& agent_file, client::Audience* audience) {

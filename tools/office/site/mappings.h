@@ -36,8 +36,8 @@ struct MappingFindings {
 Result<MappingFindings> FindingsOfMapping(propose::Survey* survey, const mapping::Mapping& mapping,
                                           bool has_uploads);
 
-// Tests the mapping that this agent.toml names against its database and files.
-// It returns none where the agent's own checks fail already.
+// Whether the database has the tables of the mapping that this agent.toml names. It reads no row.
+// The agent's own checks name missing columns, and it returns none where these fail already.
 std::vector<CheckResult> MappingChecks(const std::string& agent_file);
 
 // If the agent does not run yet and its mapping is still the sample that came with Kembar, this

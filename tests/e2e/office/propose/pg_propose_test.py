@@ -24,7 +24,8 @@ class ProposeTest(ProposalCase):
         self.check_bad_input()
 
     def check_doctor(self, mapping):
-        """A few damaged files are no fault of the mapping. A column with JSON, named as if it held the path, is."""
+        """`doctor` names tables and columns that do not exist. Only `mapping check` finds that a column with JSON is
+        named as if it held the path."""
         folder = os.path.join(self.server.folder, "etc")  # the agent's user must reach it
         os.mkdir(folder, 0o755)
 
@@ -36,8 +37,13 @@ class ProposeTest(ProposalCase):
             return [fault for fault in told["faults"] if fault["what"] == "mapping"]
 
         self.assertEqual(faults(mapping), [])
-        fault = faults(mapping.replace("blb_path->filepath", "blb_path"))[0]
-        self.assertRegex(fault["fault"], "only 0 of 51 paths in public.content lead to a file")
+        wrong = mapping.replace("blb_path->filepath", "blb_path")
+        self.assertEqual(faults(wrong), [])
+        self.assertIn("only 0 of 51 paths in public.content lead to a file",
+                      " ".join(self.mapping_command("check", self.path("json.toml", wrong)).out.split()))
+        self.assertIn('has no column "blb_jalur"', faults(mapping.replace("blb_path", "blb_jalur"))[0]["fault"])
+        fault = faults(mapping.replace('"public.content"', '"public.isi"'))[0]
+        self.assertIn("the database has no table public.isi", fault["fault"])
         self.assertRegex(fault["hint"], r"mapping propose.* > new\.toml.*cp --backup new\.toml \S*mapping\.toml && "
                                         "sudo systemctl reload kembar-agent")
 
