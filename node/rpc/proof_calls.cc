@@ -51,7 +51,8 @@ Result<std::string> ProvePackage(const ServiceParts& parts, const std::string& l
   ASSIGN_OR_RETURN(proof::ProofFile file, proof::MakeProof(*parts.engine->store(), kept, order));
   file.made_s = static_cast<uint64_t>(std::max<int64_t>(WallUs(), 0) / 1'000'000);
   file.unreadable_records = unindexed;
-  return parts.notary->Seal(proof::FormatProof(file));
+  const std::string text = proof::FormatProof(std::exchange(file, {}));
+  return parts.notary->Seal(text);
 }
 
 Status ProveTree(const ServiceParts& parts, const std::string& log,

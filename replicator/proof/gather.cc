@@ -18,8 +18,10 @@
 namespace kembar::proof {
 namespace {
 
-constexpr size_t kGatheredBytesMax = size_t{128} << 20;
-constexpr size_t kHashesBytes = 1024;  // about what the hashes of one record add to a proof
+// A node makes a proof in memory. While it is checked, written as text and signed, each record is
+// there several times, with its hashes. These are 25 in a log of 30 million records.
+constexpr size_t kProofMemoryMax = size_t{256} << 20;
+constexpr size_t kMemoryOfRecord = 7'168, kMemoryOfByte = 8;
 
 using ItemNames = std::set<std::string, std::less<>>;
 
@@ -78,16 +80,18 @@ class Gatherer {
     std::ranges::sort(indices);
     Status failed;
     RETURN_IF_ERROR(store_.Pick(log_, indices, [&](uint64_t index, std::string_view frame) {
-      bytes_ += frame.size() + kHashesBytes;
+      bytes_ += kMemoryOfRecord + kMemoryOfByte * frame.size();
       const Result<RecordView> record = ViewRecord(frames_.emplace(index, frame).first->second);
       failed = record.status();
       if (!record.ok()) return false;
       records_[index] = *record;
       if (each) each(*record);
-      return bytes_ <= kGatheredBytesMax;
+      return bytes_ <= kProofMemoryMax;
     }));
-    if (bytes_ <= kGatheredBytesMax) return failed;
-    return {Code::kFull, Msg("the records of {} are too large for one proof", {package_})};
+    if (bytes_ <= kProofMemoryMax) return failed;
+    return {Code::kFull, Msg("the records of {} are too large for one proof, which may take {} MiB "
+                             "of the node's memory",
+                             {package_, kProofMemoryMax >> 20})};
   }
 
   Status Read(const std::string& package, const std::string& prefix, const EachRecord& each) {
