@@ -127,7 +127,8 @@ details:has(.evidence){animation:stale 0s 60s forwards}@keyframes stale{to{--ok:
 @media(max-width:40rem){header form,.button{flex:1 1 100%}
 .verdict{margin:1rem -1rem;padding:1rem 1rem 1rem .75rem;border-left-width:.3rem}
 .strip{display:block}.strip svg{display:block;width:100%;margin-top:.25rem}
-.sites{gap:.5rem}.sites div>svg{display:none}
+.sites{gap:.5rem}.sites div>svg{display:none}.sites>.between{min-width:1rem}
+.sites>:not(.between){flex:99 1 7rem;max-width:max-content}
 table,tbody{display:block}tr{display:flex;flex-wrap:wrap;justify-content:space-between;gap:0 1rem;
 border-bottom:1px solid var(--rule);padding:.5rem 0}td,th{border:0;padding:0}
 td:first-child,.stage{flex:1 0 100%}

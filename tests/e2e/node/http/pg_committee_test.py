@@ -158,8 +158,11 @@ class CommitteeInBrowser(AttachmentsCase):
         lost = time.time()
         wait_for("jambi to notice", lambda: "utama tidak merespons" in self.cluster["jambi"].get("/")[1])
         self.log_in(self.cluster["jambi"])
-        self.assertRegex(self.look("critical"), r"(?s)Data SPSE setelah .* mungkin hilang\. 1 tender kekurangan file\."
-                         rf".*{CODE} Pembangunan Jembatan Sungai Alai\s+Dinas PUPR\s+1 file")
+        self.assertRegex(self.look("critical"), r"(?s)Data SPSE setelah .* mungkin hilang\. Selain kekurangan yang "
+                         r"sudah ada sebelumnya, tidak ada tender yang kehilangan file\..*1 tender sudah kekurangan "
+                         rf"file pada titik pemulihan: {CODE} Pembangunan Jembatan Sungai Alai \(Dinas PUPR\)")
+        self.assertEqual(self.browser.ask("document.querySelector('.sites>.far').offsetTop"),
+                         self.browser.ask("document.querySelector('.sites>*').offsetTop"), "both sites are in one row")
         self.browser.follow("Berita Acara Gangguan")
         self.look("disturbance")
         self.assertIn("Seluruhnya 2 paket, senilai Rp 24.125.400.000.", self.print_page("disturbance"))
