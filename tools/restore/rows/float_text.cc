@@ -16,7 +16,8 @@ constexpr char kColumnsWithFloats[] =
     " UNION ALL SELECT oid, typbasetype FROM pg_type"
     " UNION ALL SELECT rngtypid, rngsubtype FROM pg_range"
     " UNION ALL SELECT reltype, atttypid FROM pg_class c JOIN pg_attribute ON attrelid = c.oid"
-    " WHERE attnum > 0), floats (id) AS (SELECT oid FROM pg_type WHERE typtype = 'b' AND typname IN"
+    " WHERE attnum > 0 AND reltype <> 0),"  // an index has the type 0, which means "none" above
+    " floats (id) AS (SELECT oid FROM pg_type WHERE typtype = 'b' AND typname IN"
     " ('float4', 'float8', 'point', 'line', 'lseg', 'box', 'path', 'polygon', 'circle', 'cube')"
     " UNION SELECT whole FROM parts JOIN floats ON part = id)"
     " SELECT nspname, relname, attname, format_type(atttypid, atttypmod) FROM pg_attribute"
