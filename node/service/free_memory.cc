@@ -20,4 +20,9 @@ void KeepReturningFreeMemory(Workers* workers) {
   workers->Every(kReturnEvery, [] { MallocExtension_ReleaseFreeMemory(); });
 }
 
+void ReturnFreeMemoryAtOnce() {
+  if (&MallocExtension_SetNumericProperty != nullptr)
+    MallocExtension_SetNumericProperty("tcmalloc.aggressive_memory_decommit", 1);
+}
+
 }  // namespace kembar

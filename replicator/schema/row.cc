@@ -124,6 +124,10 @@ std::string PartsPrefix(std::string_view payload) {
   return kPayloadPartPrefix + ToHex(Sha256({payload})) + "/";
 }
 
+std::string ReferenceToParts(std::string_view payload) {
+  return PartsPrefix(payload) + std::to_string((payload.size() - 1) / kPartBytes + 1);
+}
+
 }  // namespace
 
 const Value* Row::Find(std::string_view column) const {
@@ -189,6 +193,7 @@ Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
     if (at == line.size() || line[at] == '\t') continue;
     // The value has escapes. After a backslash, even a tab belongs to it.
     std::string& text = storage->emplace_back(*values.back());
+    text.reserve(std::min(line.find('\t', at), line.size()) - from);
     for (; at < line.size() && line[at] != '\t'; ++at) {
       const bool escaped = line[at] == '\\';
       if (escaped && ++at == line.size()) {
@@ -204,12 +209,12 @@ Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
 
 std::string StoredPayload(std::string payload) {
   if (payload.size() <= kPayloadBytesMax) return payload;
-  return PartsPrefix(payload) + std::to_string((payload.size() - 1) / kPartBytes + 1);
+  return ReferenceToParts(payload);
 }
 
 Digest StoredDigest(std::string_view payload) {
   if (payload.size() <= kPayloadBytesMax) return Sha256({payload});
-  return Sha256({StoredPayload(std::string(payload))});
+  return Sha256({ReferenceToParts(payload)});
 }
 
 std::vector<std::pair<std::string, std::string_view>> PartsOf(std::string_view payload) {

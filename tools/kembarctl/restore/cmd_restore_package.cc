@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "node/service/free_memory.h"
 #include "replicator/base/escape.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/history/log_reader.h"
@@ -88,6 +89,7 @@ class PackageRestorer {
       ASSIGN_OR_RETURN(wish.keys, postgres::ListForeignKeys(connection_.get()));
       ASSIGN_OR_RETURN(wish.tables, restore::ReadTableShapes(connection_.get()));
     }
+    ReturnFreeMemoryAtOnce();  // a row may be very large
     ASSIGN_OR_RETURN(wanted_, restore::FindWantedPackage(context_->handle, package_, request_, wish,
                                                          &takers_.emplace(log_.get(), package_)));
     for (const TableName& table : wish.also) {
