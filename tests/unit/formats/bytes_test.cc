@@ -20,6 +20,8 @@
 #include "replicator/schema/database_items.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/incident.h"
+#include "replicator/schema/missing_files.h"
+#include "replicator/schema/writer.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/store/open_store.h"
 #include "tests/unit/node/store/rocks_test_util.h"
@@ -175,6 +177,19 @@ TEST(FrozenBytes, ThePayloadsWithKeysOf04) {
                    LineThatIsReadBack(row, EncodeAttachment, DecodeAttachment) +
                    EncodeIncident(incident) + "\n" + RoutineItem("thumbs/") + " " +
                    EncodeRoutine(true, "rutin") + "\n");
+}
+
+TEST(FrozenBytes, AFillAndTheMissingFiles) {
+  const FileFill fill{"mark", "tebo", 5, 7, "spse:spse", "1:2", 3'000'000, true};
+  const std::string item = WriterItemName("documents/d", WriterItem::kFill);
+  WriterItems read;
+  read.Add(item, EncodeFileFill(fill), 9, 0);
+  std::string text = item + " " + EncodeFileFill(read.fill.value_or(FileFill())) + "\n";
+  for (const MissingState state : {MissingState::kFew, MissingState::kMany, MissingState::kHeld}) {
+    EXPECT_EQ(DecodeMissingState(EncodeMissingState(state)), state);
+    text += MissingFilesItem("documents/d") + " " + EncodeMissingState(state) + "\n";
+  }
+  ExpectFrozen("payloads-0.10", text);
 }
 
 TEST(FrozenBytes, TheChunksAndTheirLedger) {
