@@ -160,7 +160,7 @@ Status ReferenceChecker::CheckOwners(const std::vector<PlannedRow>& rows, Obstac
     // Such a row names its package itself, whatever a migration has made of that name.
     if (mapping_.FindPackage(parent) != nullptr) continue;
     ASSIGN_OR_RETURN(const auto other, OtherPackageOf(*row.table, row.row, *owner));
-    if (other) Hold(obstacles, at, Obstacle{Obstacle::Kind::kParentTaken, *other});
+    if (other) Hold(obstacles, at, Obstacle{Obstacle::Kind::kParentTaken, parent.Display()});
   }
   return {};
 }
