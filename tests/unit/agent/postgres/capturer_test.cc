@@ -84,7 +84,8 @@ class FakeHost : public CaptureHost {
                                      .item = id.substr(blank + 1),
                                      .payload = query.with_payload ? payload : ""};
       if (!query.package.empty() && query.package != version.package) continue;
-      if (version.item.starts_with(query.item_prefix)) RETURN_IF_ERROR(each(version));
+      if (version.item.starts_with(query.item_prefix))
+        RETURN_IF_ERROR(each(history::Version(version)));
     }
     return {};
   }

@@ -51,7 +51,7 @@ class FakeLog : public LogReader {
       if (count > query.versions_max || (version.deleted && !query.deleted)) continue;
       if (!query.with_payload && !query.in_log_order && !query.any_order) version.payload.clear();
       ++listed;
-      RETURN_IF_ERROR(each(version));
+      RETURN_IF_ERROR(each(std::move(version)));
     }
     return {};
   }
