@@ -23,7 +23,9 @@ Result<restore::PlanRequest> RequestOfRestore(Context* context, restore::Restore
   // Without --as-of, an open incident forces a choice. With a record or a time, RequestOf needs the
   // open incidents too: any of them makes later files suspect.
   if (!target.IsGiven() || (scope.files && !target.IsLastGood() && !target.IsNewest())) {
-    ASSIGN_OR_RETURN(open, restore::OpenIncidents(context->handle));
+    ASSIGN_OR_RETURN(open, scope.packages.empty()
+                               ? restore::OpenIncidents(context->handle)
+                               : restore::OpenIncidentsForPackages(context->handle));
   }
   RETURN_IF_ERROR(restore::RequireChoice(context->handle, target, open,
                                          /*of_files=*/!scope.rows || !scope.IsPart()));

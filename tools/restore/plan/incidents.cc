@@ -103,16 +103,25 @@ bool IsNeededByPackages(const mapping::Mapping& mapping, const capture::TableSha
          std::ranges::any_of(mapping.attachments().tables(), is_about_it);
 }
 
-}  // namespace
+bool IsEachCaptureAtWork(const client::LogHandle& handle) {
+  constexpr int64_t kSilentMs = 45'000;  // a capture reports every 30 s
+  const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
+  const auto works = [](const v1::SourceStatus& one) {
+    return one.retired() || one.silent_ms() < kSilentMs;
+  };
+  return primary != nullptr && std::ranges::all_of(primary->Log(handle.log())->sources(), works);
+}
 
-Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
+Result<std::vector<Incident>> ReadIncidents(const client::LogHandle& handle, bool of_packages) {
   ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
   if (at.newest == 0) return std::vector<Incident>();
   ASSIGN_OR_RETURN(const IncidentRegistry registry,
                    client::ReadIncidentRegistry(at.inquiry.node.get(), handle.log(),
                                                 history::AtIndex(at.newest)));
   std::vector<Incident> all = registry.AllAndExpiries();
-  const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(registry, at.newest);
+  const bool searches = !of_packages || !IsEachCaptureAtWork(handle);
+  const Result<std::vector<Incident>> unwritten =
+      searches ? at.inquiry.FindUnwritten(registry, at.newest) : std::vector<Incident>();
   if (unwritten.ok()) {
     all.append_range(*unwritten);
   } else {  // one damaged record must not prevent every restore
@@ -121,6 +130,18 @@ Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
   }
   std::erase_if(all, [](const Incident& one) { return one.routine; });
   return all;
+}
+
+Result<std::vector<Incident>> ReadOpen(const client::LogHandle& handle, bool of_packages) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, ReadIncidents(handle, of_packages));
+  std::erase_if(all, [](const Incident& one) { return one.end || !SpoilsNewest(one); });
+  return all;
+}
+
+}  // namespace
+
+Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
+  return ReadIncidents(handle, /*of_packages=*/false);
 }
 
 bool DropUnjudged(const client::LogHandle& handle, std::vector<Incident>* all) {
@@ -133,10 +154,11 @@ bool DropUnjudged(const client::LogHandle& handle, std::vector<Incident>* all) {
 }
 
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle) {
-  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
-  std::erase_if(all,
-                [](const Incident& incident) { return incident.end || !SpoilsNewest(incident); });
-  return all;
+  return ReadOpen(handle, /*of_packages=*/false);
+}
+
+Result<std::vector<Incident>> OpenIncidentsForPackages(const client::LogHandle& handle) {
+  return ReadOpen(handle, /*of_packages=*/true);
 }
 
 Result<uint64_t> FindLastGood(const client::LogHandle& handle) {

@@ -29,6 +29,9 @@ Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
 bool DropUnjudged(const client::LogHandle& handle, std::vector<Incident>* all);
 // Only those that spoil the newest state (SpoilsNewest).
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
+// The same for a question about some packages. The search for an unwritten incident reads the whole
+// office, so it is left to the agent if that is at work.
+Result<std::vector<Incident>> OpenIncidentsForPackages(const client::LogHandle& handle);
 
 // Returns the last good record of the open incidents. If none is open, returns that of the
 // incident that ended last: then it says how old that is and what it leaves out, and asks at a

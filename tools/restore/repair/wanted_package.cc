@@ -435,7 +435,7 @@ Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHand
   bool needs_target = !deletion.standing || as_of.at_case() != v1::AsOf::AT_NOT_SET;
   if (!needs_target) {
     // While an incident is open, a restore needs an explicit restore target.
-    ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
+    ASSIGN_OR_RETURN(const auto incidents, OpenIncidentsForPackages(handle));
     needs_target = !incidents.empty();
   }
   const int64_t time_us = (deletion.whole ? own->items : deletion.items).front().time_us;
