@@ -2,6 +2,7 @@
 #include "tools/restore/changes/change_list.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -128,6 +129,34 @@ Result<ListedChange> Describe(ChangeListing* listing, const Transaction& change)
   listed.packages.erase(kNoPackage);
   for (const std::string& item : still_named) listed.files.erase(item);
   return listed;
+}
+
+// The records after `after` that may concern these packages. Unset: any may, because one of their
+// numbered rows can be in another package.
+Result<std::optional<std::set<uint64_t>>> RecordsOfPackages(const ChangeListing& listing,
+                                                            uint64_t after) {
+  std::map<std::string, std::set<std::string>> names;  // by package
+  for (const auto& [package, rows] : listing.numbered) {
+    names[package].insert(kRowPrefix);
+    for (const std::string& row : std::views::keys(rows)) {
+      const auto table = listing.captured.tables.find(ParseItem(row).table);
+      if (table == listing.captured.tables.end() ||
+          listing.mapping.FindMember(listing.mapping.RuleTable(table->second)) != nullptr)
+        return std::optional<std::set<uint64_t>>();
+      names[kNoPackage].insert(row);
+    }
+  }
+  std::set<uint64_t> records;
+  const auto take = [&](const LoggedVersion& version) {
+    if (version.index > after) records.insert(version.index);
+    return true;
+  };
+  for (const auto& [package, some] : names) {
+    HistoryQuery query{.package = package, .as_of = kNewestRecord, .older = true, .brief = true};
+    query.names.assign_range(some);
+    RETURN_IF_ERROR(listing.log->Versions(query, take));
+  }
+  return std::optional(std::move(records));
 }
 
 using RowFilter = std::function<bool(const Version&)>;
@@ -319,6 +348,9 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
     ASSIGN_OR_RETURN(const PackageLinks history, PackageLinks::Read(&now, package, kNewestRecord,
                                                                     PackageLinks::With::kNothing));
     listing.numbered[package] = history.NumberedRows();
+  }
+  if (!query.packages.empty()) {
+    ASSIGN_OR_RETURN(scan.around, RecordsOfPackages(listing, scan.after.index));
   }
   const RowFilter fits = [&](const Version& row) {
     return (query.packages.empty() || query.packages.contains(row.package) ||

@@ -21,6 +21,10 @@ class Scanner {
 
   Status Run() {
     while (last_.index < scan_.until) {
+      if (const std::optional<uint64_t> far = FarRecord()) {
+        if (*far > scan_.until) break;
+        ASSIGN_OR_RETURN(last_, BoundaryUpTo(log_, *far));
+      }
       const uint64_t from = last_.index + 1;
       RETURN_IF_ERROR(
           log_->Read(from, scan_.until, [this](const Version& one) { return Take(one); }));
@@ -28,7 +32,7 @@ class Scanner {
         ASSIGN_OR_RETURN(const TransactionBoundary end,
                          FirstBoundaryAfter(log_, part, scan_.until));
         RETURN_IF_ERROR(End(end, /*has_skipped_rows=*/true));
-      } else if (last_.index < scan_.until) {
+      } else if (!std::exchange(leaps_, false) && last_.index < scan_.until) {
         return {Code::kUnavailable,
                 Msg("the site has not sent all records up to {}", {scan_.until})};
       }
@@ -37,6 +41,15 @@ class Scanner {
   }
 
  private:
+  // The next record of `around`, if a leap to it is cheaper than reading on.
+  std::optional<uint64_t> FarRecord() const {
+    constexpr uint64_t kRecordsOfLeap = 2'000;
+    if (!scan_.around) return std::nullopt;
+    const auto next = scan_.around->upper_bound(last_.index);
+    if (next == scan_.around->end()) return UINT64_MAX;
+    return *next - last_.index > kRecordsOfLeap ? std::optional(*next) : std::nullopt;
+  }
+
   // Returns whether to read on.
   Result<bool> Take(const Version& record) {
     if (record.item.starts_with(kRowPrefix)) {
@@ -50,7 +63,10 @@ class Scanner {
       if (!first_) first_ = batch.marker;
       if (record.item.starts_with(kTransactionPrefix)) {
         RETURN_IF_ERROR(End(batch));
-      } else if (scan_.skips_copies && first_->xid == 0) {
+        leaps_ = FarRecord().has_value();
+        return !leaps_;
+      }
+      if (scan_.skips_copies && first_->xid == 0) {
         part_of_copy_ = record.index;
         return false;
       }
@@ -79,6 +95,7 @@ class Scanner {
   std::optional<capture::Marker> first_;  // of the open transaction
   RowTally tally_;
   uint64_t part_of_copy_ = 0;  // the marker at which Run skips to the end of a copy; 0: none
+  bool leaps_ = false;         // the reading has stopped for a FarRecord
 };
 
 struct WrittenKey {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -39,6 +40,8 @@ struct TransactionScan {
   std::function<Status(const Transaction&)> on_end = {};
   // For a copy that has rows, with the tables of those that were read.
   std::function<void(const Transaction&, std::set<TableName>)> on_copy = {};
+  // It may leave out the transactions that have none of these records.
+  std::optional<std::set<uint64_t>> around = {};
 };
 Status ScanTransactions(LogReader* log, const TransactionScan& scan);
 

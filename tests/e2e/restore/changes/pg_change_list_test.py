@@ -49,6 +49,17 @@ class ChangeList(UndoCase):
         self.assertEqual(self.numbers("--table", "public.content"), [outside])
         self.assertRegex(self.shown, r": 1 row public.content: 1 row deleted")
 
+    def test_a_package_has_its_changes_between_much_other_work(self):
+        self.open_twins("")
+        own = []
+        for price in (5, 6, 7):
+            self.sql("INSERT INTO tawar (paket, harga) SELECT 2, n FROM generate_series(1, 2100) n")
+            own.append(self.slip(f"UPDATE tawar SET harga = {price} WHERE paket = 1"))
+        other = self.slip("UPDATE tawar SET harga = 0 WHERE paket = 2")
+        self.assertEqual(self.numbers("--package", "paket/1"), own[::-1])
+        self.assertEqual(self.numbers("--package", "paket/1", "--package", "paket/2"), [other, *own[::-1]])
+        self.assertEqual(self.numbers("--package", "paket/3"), [])
+
     def test_a_time_has_the_commits_that_arrived_after_it(self):
         self.open_twins("")
         self.slip("UPDATE tawar SET harga = 5 WHERE id = 1")
