@@ -51,11 +51,11 @@ struct TakeoverJournal {
   bool warm_dir = false;
   bool defers = false;         // the old files are left to a fill
   bool rebuilds = false;       // SPSE stays on this server
+  bool retires = false;        // as in TakeoverNote. Each run asks, so the file does not keep it
   std::string from;            // the site that hands over, or that is lost
   bool from_only_kept = false;  // it has kept the log after the loss, and SPSE has not run there
   std::string former_host;     // where the old agent runs; empty: here, or not known
   uint64_t stopped_index = 0;  // the last record at that time
-  bool retires = false;        // as in TakeoverNote. Each run asks, so the file does not keep it
   // For each source, the id and the run of its writer.
   std::map<std::string, std::pair<std::string, std::string>> writers;
   std::set<std::string> awaited;      // the sources that the gate asks again
