@@ -31,8 +31,3 @@ while(waiting)
     endforeach()
   endif()
 endwhile()
-
-# Only the installed page has the shapes of the answers, because the source tree has them in tests/interfaces.txt.
-execute_process(COMMAND python3 ${top}/deploy/json_shapes.py OUTPUT_VARIABLE shapes COMMAND_ERROR_IS_FATAL ANY)
-file(READ ${top}/docs/reference/json.md meanings)
-file(WRITE $ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/share/doc/kembar-tools/docs/reference/json.md "${meanings}${shapes}")

@@ -93,6 +93,35 @@ def listed(kind):
     return sorted(line.removeprefix(f"{kind} ") for line in lines if line.startswith(f"{kind} "))
 
 
+def answers():
+    """For each command that prints JSON, the types at each path of its answer."""
+    found = {}
+    for line in listed("json"):
+        command, path, kind = re.fullmatch(r"(.*?) (\..*): (\w+)", line).groups()
+        found.setdefault(command, {}).setdefault(path, set()).add(kind)
+    return found
+
+
+def shape(types, path):
+    """The value at `path` in a short form, such as `{name: text, sites: [text]}`."""
+    stem = path.removesuffix(".")
+    keys = sorted(match[1] for other in types if (match := re.fullmatch(re.escape(stem) + r"\.([^.\[]+)", other)))
+    forms = []
+    for kind in sorted(types[path] - {"null"}):
+        if kind == "object":
+            forms.append("{" + ", ".join(f"{key}: {shape(types, f'{stem}.{key}')}" for key in keys) + "}")
+        elif kind == "list":
+            forms.append(f"[{shape(types, path + '[]') if path + '[]' in types else ''}]")
+        else:
+            forms.append(kind)
+    return " or ".join(forms) or "null"
+
+
+def json_page():
+    return with_opening("json.md", [f"## {command}\n```text\n{folded(shape(types, '.'))}```\n"
+                                    for command, types in sorted(answers().items())])
+
+
 def keys_page(page, owner):
     """These pages are written by people, except for the table that follows the heading of each section."""
     sections = dict(tables()["keys"][owner])
@@ -187,7 +216,7 @@ def metrics_page(seen):
 
 def pages():
     """All pages that need no running program, by their names."""
-    return {"commands.md": commands_page(),
+    return {"commands.md": commands_page(), "json.md": json_page(),
             "configuration.md": keys_page("configuration.md", "kembard"),
             "agent.md": keys_page("agent.md", "kembar-agent"),
             "files.md": keys_page("files.md", "files"), "losses.md": losses_page(),

@@ -7,7 +7,6 @@ The page of metrics needs running programs, so interfaces_test.py compares and w
 """
 import os
 import re
-import runpy
 import sys
 import unittest
 
@@ -49,8 +48,16 @@ class ReferenceTest(unittest.TestCase):
     def test_a_shape_shows_lists_objects_and_choices(self):
         types = {".": {"list"}, ".[]": {"object"}, ".[].a": {"text", "null"}, ".[].b": {"list", "number"},
                  ".[].b[]": {"object"}, ".[].b[].c": {"null"}}
-        shape = runpy.run_path(os.path.join(SOURCE, "deploy", "json_shapes.py"))["shape"]
-        self.assertEqual(shape(types, "."), "[{a: text, b: [{c: null}] or number}]")
+        self.assertEqual(reference.shape(types, "."), "[{a: text, b: [{c: null}] or number}]")
+
+    def test_each_explained_json_key_is_printed_by_its_commands(self):
+        rows = re.findall(r"(?m)^\| (`.*?) \| (.*?) \|", reference.read("json.md"))
+        self.assertTrue(rows)
+        answers = reference.answers()
+        lacking = [(command, key) for commands, keys in rows for command in re.findall(r"`(.*?)`", commands)
+                   for key in re.findall(r"`(.*?)`", keys)
+                   if not any(path.endswith(f".{key}") for path in answers[f"kembarctl {command}"])]
+        self.assertEqual(lacking, [])
 
 
 if __name__ == "__main__":
