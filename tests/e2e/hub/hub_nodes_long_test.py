@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 """A hub of three nodes on one S3 server. The commands are those of docs/more/hub.md."""
+import fnmatch
 import json
 import os
 import pathlib
@@ -25,6 +26,17 @@ PAGE = "docs/more/hub.md"
 FILES, FILE_BYTES = 20, 1_000_000
 LINE_BYTES_PER_S = 60_000
 OPERATOR = "operator@provinsi.go.id"
+# The page gives the steps of a move in words.
+MOVE = ("kembarctl --log tebo export --at hub1 --to /media/move",
+        "kembarctl invite tebo",
+        "kembarctl init --join 10.3.0.6:7402 --site tebo",
+        "kembarctl --log tebo import contents /media/move --at hub2",
+        "kembarctl invite hub2",
+        "kembarctl init --join 10.3.0.5:7402 --site hub2 --institution provinsi.go.id",
+        "kembarctl member remove hub1",
+        "sed -i 's/10.3.0.5:7401/10.3.0.6:7401/g' /etc/kembar/*.toml",
+        "kembarctl --tls-cert /etc/kembar/person-colleague.pem --log tebo approve hub1 --remove",
+        "kembarctl --log tebo log remove --at hub1 --to /media/move")
 
 
 def forget_peer(server, name):
@@ -35,8 +47,9 @@ def forget_peer(server, name):
 
 class HubNodesTest(ProvinceCase):
     def line(self, server, pattern):
-        """A command of the page, with the addresses and folders of this test."""
-        return self.localised(server, printed(PAGE, pattern))
+        """A command of the move or of the page, with the addresses and folders of this test."""
+        (command,) = fnmatch.filter(MOVE, pattern) or [printed(PAGE, pattern)]
+        return self.localised(server, command)
 
     def localised(self, server, line):
         for old, new in {"10.3.0.5:7401": self.hub1.address, "10.3.0.6:7401": self.hub2.address,

@@ -148,8 +148,8 @@ class Upgrade(VanishedCase):
                                         "CREATE ROLE laporan; GRANT SELECT ON paket TO laporan")
         self.audit()
         self.type(printed(RESTORE, "runuser * createdb *"))
-        self.cluster.ctl(*shlex.split(printed(RESTORE, "kembarctl restore *epns_baru*--roles*", {
-            "localhost": f"127.0.0.1 port={self.server.port}", "last-good": "newest"}))[1:])
+        self.cluster.ctl(*shlex.split(printed(RESTORE, '*dbname=epns_baru user=epns"', {
+            "localhost": f"127.0.0.1 port={self.server.port}"}))[1:], "--roles", "--as-of", "newest")
         self.assertEqual(self.server.sql("epns_baru", "SELECT current_setting('timezone'),"
                                          " has_table_privilege('laporan', 'paket', 'SELECT')"), "Asia/Jayapura|t")
         self.assertEqual(self.server.sql("epns_baru", "\\connect - epns\nSHOW bytea_output"), "escape")
