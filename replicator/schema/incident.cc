@@ -156,8 +156,10 @@ std::string EncodeAcceptance(const Acceptance& acceptance) {
 }
 
 std::string EncodeWatchNote(const WatchNote& note) {
-  return IncidentPayload(
-      {{"percent", note.rules.percent}, {"min", note.rules.min}, {"since", note.since}});
+  return IncidentPayload({{"percent", note.rules.percent},
+                          {"min", note.rules.min},
+                          {"since", note.since},
+                          {"judged", note.judged}});
 }
 
 void IncidentRegistry::Take(std::string_view item, std::string_view payload, uint64_t index,
@@ -189,7 +191,8 @@ void IncidentRegistry::Take(std::string_view item, std::string_view payload, uin
   } else if (item.starts_with(kIncidentWatchPrefix)) {
     watched_[name] = {{std::clamp<uint64_t>(IncidentNumber(json, "percent"), 1, 100),
                        std::max<uint64_t>(IncidentNumber(json, "min"), 1)},
-                      IncidentNumber(json, "since")};
+                      IncidentNumber(json, "since"),
+                      IncidentNumber(json, "judged")};
   }
   KeepFew();
 }

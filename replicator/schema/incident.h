@@ -105,6 +105,7 @@ std::string EncodeAcceptance(const Acceptance& acceptance);
 struct WatchNote {
   IncidentRules rules = {};
   uint64_t since = 0;
+  uint64_t judged = 0;  // the log has all incidents that the records up to this one show
   bool operator==(const WatchNote&) const = default;
 };
 std::string EncodeWatchNote(const WatchNote& note);

@@ -27,6 +27,7 @@ constexpr client::Millis kWatcherTick{250};
 constexpr client::Millis kWatcherRetry{1'000};
 constexpr client::Millis kWatcherTimeout{3'000};  // short, so that a stop is noticed
 constexpr int64_t kIncidentRewriteNs = 2 * kSecondNs;
+constexpr int64_t kJudgedNoteNs = 30 * kSecondNs;  // no more often than the capture reports
 constexpr size_t kIncidentTablesMax = 20;
 
 class IncidentWatcher {
@@ -59,6 +60,11 @@ class IncidentWatcher {
   }
 
  private:
+  struct Verdict {
+    std::vector<incidents::DetectedIncident> findings;
+    std::optional<uint64_t> judged;  // set if it is time to tell the log, see WatchNote
+  };
+
   void NoteTrouble(const Status& why) {
     const std::lock_guard lock(trouble_mutex_);
     if (std::exchange(trouble_, why).message() == why.message() || why.ok()) return;
@@ -79,16 +85,16 @@ class IncidentWatcher {
     while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherTick)) {
       const int64_t passed_ns = MonoNs() - ticked_ns;
       ticked_ns += passed_ns;
-      ASSIGN_OR_RETURN(const std::vector<incidents::DetectedIncident> findings, Tick(passed_ns));
-      if (!noted_ || !findings.empty()) {
+      ASSIGN_OR_RETURN(const Verdict verdict, Tick(passed_ns));
+      if (!noted_ || !verdict.findings.empty() || verdict.judged) {
         const ComponentReport report = get_report();
         if (report.source.empty()) continue;
         // An agent that is about to refuse its start leaves nothing in the log.
-        if (!noted_ && report.state != "starting" && report.state != "waiting") {
-          RETURN_IF_ERROR(Append(kIncidentWatchPrefix + source_, EncodeWatchNote(note_)));
-          noted_ = true;
-        }
-        for (const incidents::DetectedIncident& finding : findings) RETURN_IF_ERROR(Write(finding));
+        if (!noted_ && report.state != "starting" && report.state != "waiting")
+          RETURN_IF_ERROR(WriteNote(note_.judged));
+        for (const incidents::DetectedIncident& finding : verdict.findings)
+          RETURN_IF_ERROR(Write(finding));
+        if (noted_ && verdict.judged) RETURN_IF_ERROR(WriteNote(*verdict.judged));
       }
       NoteTrouble({});
     }
@@ -132,6 +138,7 @@ class IncidentWatcher {
     orders_read_to_ = newest.index;
     moved_ = false;
     written_.clear();
+    changes_ = 0;
     ASSIGN_OR_RETURN(detector_, incident_reader_.Prepare(source_, note_, registry, newest, stop));
     return {};
   }
@@ -172,19 +179,31 @@ class IncidentWatcher {
       moved_ = of_files_ && record.index() > orders_read_to_ && record.item() == move_item_;
       if (moved_) break;
       detector_->Take(record);
+      if (record.source() == source_ && incidents::MayLose(record)) ++changes_;
     }
     return detector_->point().index >= response.commit_index();
   }
 
   // Returns the findings, once the detector has reached the end of the log.
-  Result<std::vector<incidents::DetectedIncident>> Tick(int64_t passed_ns) {
+  Result<Verdict> Tick(int64_t passed_ns) {
     const std::lock_guard lock(mutex_);
     if (ended_) return *ended_;
-    if (moved_ || detector_->point().index < newest_)
-      return std::vector<incidents::DetectedIncident>();
+    if (moved_ || detector_->point().index < newest_) return Verdict();
     if (std::exchange(ticked_at_, detector_->point()) == detector_->point())
       detector_->Wait(passed_ns / 1'000);
-    return detector_->findings();
+    const bool tells = changes_ >= incidents::WorthSearching(rules_) && detector_->has_judged() &&
+                       MonoNs() >= noted_ns_ + kJudgedNoteNs;
+    if (!tells) return Verdict{detector_->findings(), std::nullopt};
+    changes_ = 0;
+    return Verdict{detector_->findings(), detector_->point().index};
+  }
+
+  Status WriteNote(uint64_t judged) {
+    note_.judged = judged;
+    RETURN_IF_ERROR(Append(kIncidentWatchPrefix + source_, EncodeWatchNote(note_)));
+    noted_ = true;
+    noted_ns_ = MonoNs();
+    return {};
   }
 
   // Writes a new incident, a loss that has grown, or the end.
@@ -236,16 +255,18 @@ class IncidentWatcher {
   incidents::LossAppraiser appraiser_;
   uint64_t newest_ = 0;  // the end of the log when the watcher connected
   WatchNote note_;
-  bool noted_ = false;                       // the log has note_
+  bool noted_ = false;  // the log has note_
+  int64_t noted_ns_ = MonoNs();
   incidents::LogPoint ticked_at_;            // where the detector stood at the last tick
   std::map<std::string, Incident> written_;  // what this watcher appended last, by id
   int64_t written_ns_ = 0;
   uint64_t orders_read_to_ =
       0;  // the detector knows the orders to move the source up to this record
 
-  std::mutex mutex_;    // guards these three while the reading thread runs
+  std::mutex mutex_;    // guards these four while the reading thread runs
   bool moved_ = false;  // a later order has come, so a new detector is needed
   std::unique_ptr<incidents::IncidentDetector> detector_;
+  uint64_t changes_ = 0;  // the records that may have lost something, since the last note
   std::optional<Status> ended_;
   mutable std::mutex trouble_mutex_;
   Status trouble_;

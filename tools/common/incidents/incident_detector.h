@@ -62,6 +62,8 @@ class IncidentDetector {
 
   // The incidents that have not ended, in the order in which they were found.
   const std::vector<DetectedIncident>& findings() const { return findings_; }
+  // Whether the findings cover all records that it has taken.
+  bool has_judged() const { return !changed_ && !much_since_us_ && step_began_us_ == 0; }
   // Whether the log still differs from the folder that a takeover has restored.
   bool is_rewinding() const { return !back_.files.empty(); }
   const IncidentRegistry& registry() const { return registry_; }

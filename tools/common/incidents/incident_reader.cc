@@ -76,24 +76,24 @@ uint64_t BeforeIncidents(const std::vector<Incident>& all, uint64_t from) {
   return from;
 }
 
-// Counts the last records of each source that may have lost something: deletions and files.
-// Those that came before an open incident was written are its own.
+// Counts the last records of each source that may have lost something. Those that came before an
+// open incident was written are its own.
 Result<std::map<std::string, uint64_t>> CountLastChanges(const IncidentReader& incident_reader,
                                                          const IncidentRegistry& registry,
-                                                         uint64_t newest) {
+                                                         uint64_t newest, bool after_judged) {
   constexpr uint64_t kLastRecords = 3'000;
   auto request = client::RequestFor<v1::ReadRequest>(incident_reader.log);
   request.set_from(newest > kLastRecords ? newest - kLastRecords : 1);
   request.set_to(newest);
   std::map<std::string, uint64_t> counts, written;
+  for (const auto& [source, note] : registry.watched())
+    written[source] = after_judged ? note.judged : 0;
   for (const Incident& incident : registry.Open()) {
     if (incident.kind == IncidentKind::kRowsVanished) continue;
     written[incident.source] = std::max(written[incident.source], incident.index);
   }
   const auto count = [&](const v1::Record& record) {
-    if (record.index() <= written[record.source()]) return true;
-    const bool deletes = record.kind() == v1::RECORD_KIND_DELETE;
-    if (deletes || IsDocument(record.item())) ++counts[record.source()];
+    if (record.index() > written[record.source()] && MayLose(record)) ++counts[record.source()];
     return true;
   };
   RETURN_IF_ERROR(
@@ -215,6 +215,15 @@ Result<std::vector<std::string>> ReadPaths(const IncidentReader& incident_reader
 
 }  // namespace
 
+bool MayLose(const v1::Record& record) {
+  return record.kind() == v1::RECORD_KIND_DELETE || IsDocument(record.item());
+}
+
+uint64_t WorthSearching(const IncidentRules& rules) {
+  constexpr uint64_t kAlwaysMuch = 1'000;
+  return std::clamp<uint64_t>(rules.min, 1, kAlwaysMuch);
+}
+
 Result<v1::Record> IncidentReader::RecordAt(uint64_t index) const {
   auto request = client::RequestFor<v1::ReadRequest>(log);
   request.set_from(index);
@@ -289,13 +298,13 @@ Result<std::unique_ptr<IncidentDetector>> IncidentReader::Prepare(
 }
 
 Result<std::vector<Incident>> IncidentReader::FindUnwritten(const IncidentRegistry& registry,
-                                                            uint64_t newest) const {
-  constexpr uint64_t kAlwaysMuch = 1'000;
+                                                            uint64_t newest,
+                                                            bool after_judged) const {
   std::vector<Incident> found;
   if (registry.watched().empty()) return found;
-  ASSIGN_OR_RETURN(auto counts, CountLastChanges(*this, registry, newest));
+  ASSIGN_OR_RETURN(auto counts, CountLastChanges(*this, registry, newest, after_judged));
   for (const auto& [source, note] : registry.watched()) {
-    const uint64_t much = std::min(note.rules.min, kAlwaysMuch);
+    const uint64_t much = WorthSearching(note.rules);
     if (counts[source] < much) continue;
     ASSIGN_OR_RETURN(const v1::Record last, RecordAt(newest));
     if (source.starts_with(kDocumentsSources)) {

@@ -19,6 +19,11 @@
 
 namespace kembar::incidents {
 
+// Whether this record can be part of a mass loss: a deletion, or a file that may replace another.
+bool MayLose(const v1::Record& record);
+// With fewer of those records at the end of the log, nobody searches for an unwritten incident.
+uint64_t WorthSearching(const IncidentRules& rules);
+
 struct IncidentReader {
   std::shared_ptr<client::NodeStubs> node;
   std::string log;
@@ -34,9 +39,10 @@ struct IncidentReader {
                                                     const std::stop_token& stop) const;
   // Returns the incidents that the records up to `newest` show, and that the agent has not written.
   // It needs some seconds for that, and its site may be lost before. The log is only examined if
-  // its last records may have lost much.
-  Result<std::vector<Incident>> FindUnwritten(const IncidentRegistry& registry,
-                                              uint64_t newest) const;
+  // its last records may have lost much. With `after_judged`, those that the agent has judged do
+  // not count for that.
+  Result<std::vector<Incident>> FindUnwritten(const IncidentRegistry& registry, uint64_t newest,
+                                              bool after_judged) const;
 };
 
 // The folders in which most of these files were, so that fewer than `min` were elsewhere. Each is

@@ -103,15 +103,6 @@ bool IsNeededByPackages(const mapping::Mapping& mapping, const capture::TableSha
          std::ranges::any_of(mapping.attachments().tables(), is_about_it);
 }
 
-bool IsEachCaptureAtWork(const client::LogHandle& handle) {
-  constexpr int64_t kSilentMs = 45'000;  // a capture reports every 30 s
-  const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
-  const auto works = [](const v1::SourceStatus& one) {
-    return one.retired() || one.silent_ms() < kSilentMs;
-  };
-  return primary != nullptr && std::ranges::all_of(primary->Log(handle.log())->sources(), works);
-}
-
 Result<std::vector<Incident>> ReadIncidents(const client::LogHandle& handle, bool of_packages) {
   ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
   if (at.newest == 0) return std::vector<Incident>();
@@ -119,9 +110,8 @@ Result<std::vector<Incident>> ReadIncidents(const client::LogHandle& handle, boo
                    client::ReadIncidentRegistry(at.inquiry.node.get(), handle.log(),
                                                 history::AtIndex(at.newest)));
   std::vector<Incident> all = registry.AllAndExpiries();
-  const bool searches = !of_packages || !IsEachCaptureAtWork(handle);
   const Result<std::vector<Incident>> unwritten =
-      searches ? at.inquiry.FindUnwritten(registry, at.newest) : std::vector<Incident>();
+      at.inquiry.FindUnwritten(registry, at.newest, /*after_judged=*/of_packages);
   if (unwritten.ok()) {
     all.append_range(*unwritten);
   } else {  // one damaged record must not prevent every restore

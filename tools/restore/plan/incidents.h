@@ -30,7 +30,7 @@ bool DropUnjudged(const client::LogHandle& handle, std::vector<Incident>* all);
 // Only those that spoil the newest state (SpoilsNewest).
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
 // The same for a question about some packages. The search for an unwritten incident reads the whole
-// office, so it is left to the agent if that is at work.
+// office, so it is made only if much has changed since the agent has last judged.
 Result<std::vector<Incident>> OpenIncidentsForPackages(const client::LogHandle& handle);
 
 // Returns the last good record of the open incidents. If none is open, returns that of the

@@ -3,6 +3,7 @@
 # Tier: long
 """More kinds of incident: a database that is made anew, a dropped schema, files that are encrypted under new names or
 that keep their size and time, a mount that hides uploads, and a site that is lost before its agent could tell."""
+import json
 import os
 import signal
 import time
@@ -55,12 +56,26 @@ class MoreIncidents(IncidentCase):
         wait_for("the deletions in the log", lambda: any(
             record["kind"] == "delete" for record in self.cluster.records("jambi")))
         self.agent.process.send_signal(signal.SIGKILL)
-        self.cluster["tebo"].kill9()
         dsn = self.there.create_database("pulih")
+        refused = self.cluster.try_ctl("restore", "postgres", "--dsn", dsn, "--package", "paket/1")
+        self.assertIn("is open, so the newest state may be damaged", refused.err)
+        self.cluster["tebo"].kill9()
         self.assertEqual(self.cluster.try_ctl("restore", "postgres", "--dsn", dsn, node="jambi").code, 1)
         self.assertEqual([(one["open"], one["lost"]) for one in self.incidents("jambi")], [(True, 450)])
         self.cluster.ctl("restore", "postgres", "--dsn", dsn, "--as-of", "last-good", node="jambi")
         self.assertEqual(self.rows(self.there, "pulih"), good_rows)
+
+    def test_the_agent_tells_how_far_it_has_judged(self):
+        self.open_office(files=False)
+        self.cluster.ctl("--yes", "incident", "expect", "--for", "10m")
+        self.sql("DELETE FROM tawaran")
+
+        def judged():
+            notes = [one for one in self.cluster.records() if one["item"].startswith("incident-watch/")]
+            return json.loads(notes[-1]["payload"]).get("judged")
+
+        up_to = wait_for("a note of the agent", judged, 90)
+        self.assertGreater(up_to, max(one["index"] for one in self.cluster.records() if one["kind"] == "delete"))
 
     def test_files_that_are_encrypted_under_new_names(self):
         self.open_office(database=False)
