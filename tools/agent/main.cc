@@ -112,7 +112,9 @@ class AgentDaemon final : public Daemon {
     apply(Section::kPostgres, before.postgres, config_.postgres,
           [&](const common::AgentConfig& config) { return MakePostgres(config, first); });
     apply(Section::kDocuments, before.documents, config_.documents,
-          [&](const common::AgentConfig& config) { return MakeDocuments(config, first); });
+          [&](const common::AgentConfig& config) {
+            return MakeDocuments(config, first, [this] { return ReportOfRows(); });
+          });
     apply(Section::kDatabaseStandby, before.sink, config_.sink, MakeDatabaseStandby);
     apply(Section::kDirectoryStandby, before.documents_sink, config_.documents_sink,
           MakeDirectoryStandby);
@@ -149,6 +151,14 @@ class AgentDaemon final : public Daemon {
   std::map<Section, Component> Components() const {
     const MutexLock lock(&mutex_);
     return components_;
+  }
+
+  // Empty if no database is captured.
+  ComponentReport ReportOfRows() const {
+    const std::map<Section, Component> all = Components();
+    MetricsPage unused;
+    return all.contains(Section::kPostgres) ? all.at(Section::kPostgres).report(&unused)
+                                            : ComponentReport();
   }
 
   std::vector<ComponentReport> Reports() const {

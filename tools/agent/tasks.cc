@@ -354,7 +354,8 @@ ComponentReport ReportOf(const restore::DirectoryStandbyStatus& s,
   return StandbyReport("documents sink", s, AgeSeconds(s.in_sync_us, now_us), config, alarms, out);
 }
 
-Component MakeDocuments(const common::AgentConfig& config, FirstStart first) {
+Component MakeDocuments(const common::AgentConfig& config, FirstStart first,
+                        std::function<ComponentReport()> get_rows) {
   const files::SourceOptions& options = config.documents->options;
   const auto source = std::make_shared<documents::DocumentsSource>(
       options, config.nodes, config.log, config.documents->mapping);
@@ -379,6 +380,7 @@ Component MakeDocuments(const common::AgentConfig& config, FirstStart first) {
   writing = WithAuditsOwed(std::move(writing), config, options.Source(), options.audit_every_s);
   writing = WithChurnWatch(std::move(writing), config, source.get());
   source->check_space = SpaceCheckForUploads(config);
+  source->rows_until_us = [get_rows = std::move(get_rows)] { return get_rows().streamed_us; };
   return WithIncidents(std::move(writing), config, options.Source(), options.incidents);
 }
 

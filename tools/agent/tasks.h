@@ -16,8 +16,9 @@ namespace kembar::agent {
 
 // Each function creates a component from its section of the configuration, which must exist.
 //
-// [documents] captures a directory.
-Component MakeDocuments(const common::AgentConfig& config, FirstStart first);
+// [documents] captures a directory. `get_rows` returns the report of the database's capture.
+Component MakeDocuments(const common::AgentConfig& config, FirstStart first,
+                        std::function<ComponentReport()> get_rows);
 // [sink] keeps a warm standby database, [documents_sink] a directory.
 Component MakeDatabaseStandby(const common::AgentConfig& config);
 Component MakeDirectoryStandby(const common::AgentConfig& config);

@@ -40,6 +40,8 @@ struct ComponentReport {
   int64_t every_s = 0;      // how often it makes progress when all is well
   // The log has all that the source accepted before this time; 0: this process knows no such time.
   int64_t captured_us = 0;
+  // The same for what a database streams. It is set only while that works.
+  std::optional<int64_t> streamed_us = {};
   // A new primary may lack the last records. So `captured_us` holds only in the epoch `checked_in`.
   // `on_epoch` asks the capture to check its position in the log for a later one.
   uint64_t checked_in = 0;

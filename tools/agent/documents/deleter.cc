@@ -70,8 +70,10 @@ Result<std::vector<std::string>> Deleter::Continue(const files::Tree& tree, cons
   std::optional<Msg> held;
   if (!turn.confirmed) {
     held = gate_.Hold(tree, paths, turn.other_root);
-    // The log keeps a file for as long as its only copy may still be on its way.
-    const auto waits = [&](const auto& path) { return vanished_.at(path) > turn.deletable_ns; };
+    // The log keeps a file for as long as its only copy may still be on its way. The change
+    // of its row should come first too, or else its package would seem to be incomplete.
+    const int64_t until_ns = late ? turn.deletable_ns : std::min(turn.deletable_ns, turn.rows_ns);
+    const auto waits = [&](const auto& path) { return vanished_.at(path) > until_ns; };
     if (held) {
       // What a takeover has left out may be the only reason, so the next turn judges the others.
       ASSIGN_OR_RETURN(Paths left_out, gate_.LeftOutAmong(paths));

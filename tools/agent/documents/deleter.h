@@ -48,6 +48,7 @@ class Deleter {
     bool confirmed = false;   // by an operator
     bool other_root = false;  // as in DeletionGate::Hold
     int64_t deletable_ns = 0;  // from Watermark::AdvanceDeletions
+    int64_t rows_ns = INT64_MAX;  // the log has the rows that were committed until then
   };
   // Returns the paths whose deletions it has recorded.
   Result<std::vector<std::string>> Continue(const files::Tree& tree, const Turn& turn);

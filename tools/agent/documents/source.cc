@@ -466,9 +466,11 @@ class DocumentsSource::Capture {
 
   Status DeleteVanished(const Tree& tree) {
     deleter_.CheckExcluded(tree, nullptr);
-    const Deleter::Turn turn{
+    Deleter::Turn turn{
         confirmed_, other_root_,
         watermark_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_)};
+    if (const auto rows_us = vanished_.empty() ? std::nullopt : source_->rows_until_us())
+      turn.rows_ns = MonoNs() - (WallUs() - *rows_us) * 1'000;
     ASSIGN_OR_RETURN(const std::vector<std::string> paths, deleter_.Continue(tree, turn));
     facts_.deleted += paths.size();
     for (const std::string& path : paths) {

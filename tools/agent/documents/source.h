@@ -130,6 +130,8 @@ class DocumentsSource {
       [](const std::string&, const files::KnownVersion&) {};
   // Called by Run before it stores anything. After an error it does not. Set it before Run.
   std::function<Status()> check_space = [] { return Status(); };
+  // Called by Run for ComponentReport::streamed_us of the database. Set it before Run.
+  std::function<std::optional<int64_t>()> rows_until_us = [] { return std::nullopt; };
 
  private:
   class Capture;  // everything that only Run's thread uses

@@ -94,6 +94,7 @@ class SourceCase : public ::testing::Test {
     ASSERT_OK(mapping);
     source_ = std::make_unique<DocumentsSource>(options_, std::vector{node_.address()}, "",
                                                 *std::move(mapping));
+    source_->rows_until_us = rows_until_us_;
     thread_ = std::jthread([this](const std::stop_token& stop) { source_->Run(stop); });
   }
   void Stop() {
@@ -134,6 +135,7 @@ class SourceCase : public ::testing::Test {
   files::SourceOptions options_;
   fixture::FakeNode node_;
   client::ChannelPool channels_;
+  std::function<std::optional<int64_t>()> rows_until_us_ = [] { return std::nullopt; };
   std::unique_ptr<DocumentsSource> source_;
   std::jthread thread_;
 };

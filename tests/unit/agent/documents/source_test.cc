@@ -21,6 +21,7 @@
 #include <mutex>
 #include <set>
 
+#include "node/service/clock.h"
 #include "tests/unit/agent/documents/source_case.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/common/files/fake_node.h"
@@ -125,6 +126,28 @@ TEST_F(SourceTest, AfterARestartNothingIsRecordedAgain) {
   Start();
   ASSERT_TRUE(CaughtUp(299));
   EXPECT_EQ(node_.records(), records + 2);
+}
+
+TEST_F(SourceTest, ADeletionWaitsForTheRowsOfItsTime) {
+  const auto asked = std::make_shared<std::atomic<int>>(0);
+  const auto rows_us = std::make_shared<std::atomic<int64_t>>(WallUs());
+  rows_until_us_ = [asked, rows_us] {
+    ++*asked;
+    return rows_us->load();
+  };
+  for (const char* name : {"a", "b"}) Write(name, name);
+  Start();
+  ASSERT_TRUE(CaughtUp(2));
+  fs::remove(root_ / "a");
+  ASSERT_TRUE(WaitUntil([&] { return *asked > 0; }));
+  for (const char* later : {"c", "d", "e"}) {
+    Write(later, later);
+    ASSERT_TRUE(
+        WaitUntil([&] { return node_.Living().contains(std::string("- document/") + later); }));
+  }
+  EXPECT_THAT(node_.Living(), Contains(Key("- document/a")));
+  *rows_us = WallUs();
+  EXPECT_TRUE(CaughtUp(4));
 }
 
 TEST_F(SourceTest, APositionThatIsTakenMakesItLookAgain) {

@@ -169,6 +169,7 @@ ComponentReport ReportOf(const SourceStats& s, const common::PostgresConfig& con
       .copied = IsInInitialSync(s) ? s.copy_steps : 0,
       .to_copy = IsInInitialSync(s) ? s.rows_estimate : 0};
   report.departed_us = s.copied_us;
+  if (s.state == "streaming" && s.trouble.empty()) report.streamed_us = s.caught_up_us;
   // Progress is reported only as long as the canary reaches the log, too.
   if (s.canary_on && s.canary_us != 0) {
     const int64_t next_canary_us = s.canary_us + config.canary_every_s * 1'000'000;
