@@ -185,12 +185,11 @@ class TenderService final : public v1::Tender::Service {
                            grpc::ServerWriter<v1::ShowPackageResponse>* writer) override {
     return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
       RETURN_IF_ERROR(AddArrivals(*request, &scope));
-      ASSIGN_OR_RETURN(const PackageInfo package, FindPackage(store_, scope, request->package()));
+      ASSIGN_OR_RETURN(const InspectedPackage package,
+                       InspectPackage(store_, scope, request->package()));
       if (request->with_payload()) AccessGate::NoteReading(*call, scope.log);
-      ToProto(package, answers.current()->mutable_package());
-      ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents,
-                       DocumentsOfPackage(store_, scope, package.package));
-      for (const NeededDocument& document : documents) {
+      ToProto(package.info, answers.current()->mutable_package());
+      for (const NeededDocument& document : package.documents) {
         v1::NeededDocument* out = answers.current()->add_documents();
         ToProto(document, out);
         if (!answers.Added(out->ByteSizeLong())) return Status();
@@ -203,7 +202,7 @@ class TenderService final : public v1::Tender::Service {
         if (!request->with_payload()) return answers.Added(out->ByteSizeLong());
         return answers.AddedWith(ReadRecord(store_, scope.log, item.latest.index), out);
       };
-      return ForEachItem(store_, scope, package.package, add, request->living());
+      return ForEachItem(store_, scope, package, add, request->living());
     });
   }
 

@@ -25,6 +25,18 @@ constexpr size_t kLaterDeletionsMax = 500'000;
 constexpr uint64_t kDeletionsForAnItem = 4;  // reading them costs as much as passing one item
 constexpr size_t kPlacesAskedMax = 256;      // with more documents, all packages are searched
 
+// Whether the range names rows of one package, one file, or the attachments of one holder. Such a
+// look-up decompresses a block and a part of the table's index in each level, and the next look-ups
+// need many of them again.
+bool IsLookUp(const ItemRange& range) {
+  const auto narrows = [&item = range.item_prefix](std::string_view kind) {
+    return item.starts_with(kind) && item != kind;
+  };
+  const bool of_one_package = !range.package.empty() && range.package != kNoPackage;
+  return narrows(kDocumentPrefix) || narrows(kAttachmentPrefix) ||
+         (of_one_package && narrows(kRowPrefix));
+}
+
 // The items that a walk must look at, in the order of their keys.
 class ItemCursor {
  public:
@@ -81,7 +93,8 @@ class ItemWalk {
     std::set<std::string> deleted;
     ASSIGN_OR_RETURN(const bool by_newest, range_.living ? ListDeletedLater(&deleted) : false);
     if (!by_newest) return Walk(ItemCursor(&Opened(&versions_)));
-    ItemScan newest(view_, Family::kNewest, Family::kManyNewest, prefix_);
+    ItemScan newest(view_, Family::kNewest, Family::kManyNewest, prefix_,
+                    /*cache=*/IsLookUp(range_));
     return Walk(ItemCursor(&newest, std::move(deleted)));
   }
 
@@ -91,16 +104,10 @@ class ItemWalk {
     if (range_.package.empty()) return keys::WithTextPrefix(all, range_.package_prefix);
     return keys::WithTextPrefix(keys::WithText(all, range_.package), range_.item_prefix);
   }
-  // Whether the range names rows of one package. Such a look-up decompresses a block and a part of
-  // the table's index in each level, and the next look-ups need many of them again.
-  bool IsLookUp() const {
-    const std::string& item = range_.item_prefix;
-    return !range_.package.empty() && range_.package != kNoPackage &&
-           item.starts_with(kRowPrefix) && item != kRowPrefix;
-  }
   ItemScan& Opened(std::optional<ItemScan>* versions) const {
     if (!*versions) {
-      versions->emplace(view_, Family::kItems, Family::kManyItems, prefix_, /*cache=*/IsLookUp());
+      versions->emplace(view_, Family::kItems, Family::kManyItems, prefix_,
+                        /*cache=*/IsLookUp(range_));
     }
     return **versions;
   }
@@ -270,7 +277,8 @@ Result<std::optional<std::set<std::string>>> PackagesOfDocuments(const DatabaseV
   if (!range.package.empty() || !range.item_prefix.starts_with(kDocumentPrefix)) return unknown;
   const std::string places = keys::PlacesPrefix(log);
   std::set<std::string> packages = {kNoPackage};  // its documents have no PlaceKey
-  PrefixScan scan(view, Family::kPositions, keys::WithTextPrefix(places, range.item_prefix));
+  PrefixScan scan(view, Family::kPositions, keys::WithTextPrefix(places, range.item_prefix),
+                  /*cache=*/IsLookUp(range));
   size_t read = 0;
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
     if (++read > kPlacesAskedMax) return unknown;

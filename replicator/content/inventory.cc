@@ -71,26 +71,20 @@ Status JudgeEach(const Store& store, const InventoryScope& scope, const PackageV
   return failed;
 }
 
-// `only_lacking`: leaves out those that do not make the package incomplete.
+// `summary` is that of the package which `summarizer` has visited last.
 Result<std::vector<NeededDocument>> DescribeNeeds(const Store& store, const InventoryScope& scope,
-                                                  const std::string& package, bool only_lacking) {
-  PackageSummarizer summarizer(store, {scope.log, scope.as_of});
-  PackageSummary summary;
-  RETURN_IF_ERROR(summarizer.Named({package}, [&summary](PackageSummary found) {
-    summary = std::move(found);
-    return true;
-  }));
+                                                  PackageSummarizer* summarizer,
+                                                  const PackageSummary& summary) {
   ASSIGN_OR_RETURN(const std::vector<bool> arrivals,
-                   PackageJudge(store, scope, {}).Arriving(package, summary));
+                   PackageJudge(store, scope, {}).Arriving(summary.package, summary));
+  RETURN_IF_ERROR(summarizer->ReadAttachmentsOfNeeds());
   std::vector<NeededDocument> documents;
   size_t flawed = 0;
   // `arrivals` has one entry for each flawed need, in the same order.
-  for (PackageNeed need : summarizer.needs()) {
+  for (PackageNeed need : summarizer->needs()) {
     const bool arriving = need.end.flaw != Flaw::kNone && arrivals.at(flawed++);
     if (!arriving) need.end.flaw = FlawHere(scope, need.end.index, need.end.flaw);
-    if (only_lacking && (!IsLack(need.end.flaw) || arriving)) continue;
-    ASSIGN_OR_RETURN(documents.emplace_back(), summarizer.Describe(need));
-    if (!only_lacking) RETURN_IF_ERROR(summarizer.FindFirstReceipt(&documents.back()));
+    ASSIGN_OR_RETURN(documents.emplace_back(), summarizer->Describe(need, /*first_receipt=*/true));
     documents.back().arriving = arriving || IsOfFill(scope, need.end.index);
     if (const std::string* id = ErasureOfPut(scope, need.end.index))
       documents.back().erasure_id = *id;
@@ -295,12 +289,30 @@ Status NoSuchPackageIn(const InventoryScope& scope, const std::string& package) 
           Msg("log {} has no package {} as of index {}", {scope.log, package, scope.as_of})};
 }
 
-Status ForEachItem(const Store& store, const InventoryScope& scope, const std::string& package,
+Result<InspectedPackage> InspectPackage(const Store& store, const InventoryScope& scope,
+                                        const std::string& package) {
+  InspectedPackage found;
+  Result<std::vector<NeededDocument>> documents = NoSuchPackageIn(scope, package);
+  const auto take = [&found](const PackageInfo& info) {
+    found.info = info;
+    return true;
+  };
+  const auto summarize = [&](PackageSummarizer* one, const SummaryVisitor& judge) {
+    return one->Named({package}, [&](PackageSummary summary) {
+      documents = DescribeNeeds(store, scope, one, summary);
+      return judge(std::move(summary));
+    });
+  };
+  RETURN_IF_ERROR(JudgeEach(store, scope, take, summarize));
+  ASSIGN_OR_RETURN(found.documents, std::move(documents));
+  return found;
+}
+
+Status ForEachItem(const Store& store, const InventoryScope& scope, const InspectedPackage& package,
                    const std::function<bool(const ItemInfo&)>& each, bool living) {
-  ASSIGN_OR_RETURN(const std::vector<NeededDocument> lacking,
-                   DescribeNeeds(store, scope, package, /*only_lacking=*/true));
   std::map<std::string, std::vector<std::string>> missing;  // by the item that leads to them
-  for (const NeededDocument& one : lacking) {
+  for (const NeededDocument& one : package.documents) {
+    if (!IsLack(one.flaw) || (one.arriving && !IsOfFill(scope, one.index))) continue;
     missing[one.row.empty() ? one.item : one.row].push_back(
         one.item.empty() ? kAttachmentPrefix + one.table + "/" + one.number : one.item);
   }
@@ -318,7 +330,7 @@ Status ForEachItem(const Store& store, const InventoryScope& scope, const std::s
     if (!going) return Visit::kStop;
     return living ? Visit::kNextItem : Visit::kNext;
   };
-  const ItemRange range{.package = package, .as_of = scope.as_of, .living = living};
+  const ItemRange range{.package = package.info.package, .as_of = scope.as_of, .living = living};
   RETURN_IF_ERROR(store.VisitItems(scope.log, range, visit));
   if (going && item.versions > 0) each(item);
   return {};
@@ -327,7 +339,13 @@ Status ForEachItem(const Store& store, const InventoryScope& scope, const std::s
 Result<std::vector<NeededDocument>> DocumentsOfPackage(const Store& store,
                                                        const InventoryScope& scope,
                                                        const std::string& package) {
-  return DescribeNeeds(store, scope, package, /*only_lacking=*/false);
+  PackageSummarizer summarizer(store, {scope.log, scope.as_of});
+  PackageSummary summary;
+  RETURN_IF_ERROR(summarizer.Named({package}, [&summary](PackageSummary found) {
+    summary = std::move(found);
+    return true;
+  }));
+  return DescribeNeeds(store, scope, &summarizer, summary);
 }
 
 }  // namespace kembar

@@ -174,9 +174,17 @@ Status NoSuchPackageIn(const InventoryScope& scope, const std::string& package);
 Result<PackageInfo> FindPackage(const Store& store, const InventoryScope& scope,
                                 const std::string& package);
 
+// What FindPackage and DocumentsOfPackage return, at the cost of one of them.
+struct InspectedPackage {
+  PackageInfo info;
+  std::vector<NeededDocument> documents;
+};
+Result<InspectedPackage> InspectPackage(const Store& store, const InventoryScope& scope,
+                                        const std::string& package);
+
 // Visits the latest version of every item of `package`, in order, also of deleted ones. `each`
 // returns false to stop. `living`: deleted items are left out, and older versions are not counted.
-Status ForEachItem(const Store& store, const InventoryScope& scope, const std::string& package,
+Status ForEachItem(const Store& store, const InventoryScope& scope, const InspectedPackage& package,
                    const std::function<bool(const ItemInfo&)>& each, bool living = false);
 
 // Returns the documents that `package` needs, each once, with what is wrong with them.

@@ -289,13 +289,28 @@ Result<NameId> PackageSummarizer::MarkOfLack(const std::string& package, const P
   return MarkOfFile(lack.item, newest);
 }
 
+Status PackageSummarizer::ReadAttachmentsOfNeeds() {
+  std::set<uint64_t> records;
+  for (const PackageNeed& need : state_.needs)
+    records.insert({need.end.first, need.end.number.record, need.end.last});
+  records.erase(0);
+  const std::vector<uint64_t> ascending(std::from_range, records);
+  const auto keep = [&](size_t position, const std::string_view* payload) {
+    Result<Attachment> read = DecodeAttachment(payload != nullptr ? *payload : "");
+    if (read.ok()) state_.attachments[ascending[position]] = *std::move(read);
+  };
+  return PickPayloads(store_, options_.log, ascending, keep);
+}
+
 Result<Attachment> PackageSummarizer::AttachmentAt(uint64_t index) const {
+  if (state_.attachments.contains(index)) return state_.attachments.at(index);
   ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store_, options_.log, index));
   Result<Attachment> attachment = DecodeAttachment(record.payload);
   return attachment.ok() ? std::move(attachment) : Attachment();
 }
 
-Result<NeededDocument> PackageSummarizer::Describe(const PackageNeed& need) const {
+Result<NeededDocument> PackageSummarizer::Describe(const PackageNeed& need,
+                                                   bool first_receipt) const {
   const FileEnd& end = need.end;
   ASSIGN_OR_RETURN(const Attachment first, AttachmentAt(end.first));
   ASSIGN_OR_RETURN(const Attachment holding, AttachmentAt(end.number.record));
@@ -317,16 +332,15 @@ Result<NeededDocument> PackageSummarizer::Describe(const PackageNeed& need) cons
     out.received_us = document->ReceivedUs(RecordTime(record));
     out.size = document->size;
     out.sha256 = document->sha256;
+    if (first_receipt) RETURN_IF_ERROR(FindFirstReceipt(record, &out));
   }
   return out;
 }
 
 // The record of a file that was deleted or replaced, and then restored, has the time of the
 // restore. An earlier version with the same content tells when the log first got it.
-Status PackageSummarizer::FindFirstReceipt(NeededDocument* document) const {
+Status PackageSummarizer::FindFirstReceipt(const Record& newest, NeededDocument* document) const {
   constexpr uint64_t kVersionsSearchedMax = 1'000;
-  if (document->sha256 == Digest{}) return {};  // it has no record that can be read
-  ASSIGN_OR_RETURN(const Record newest, ReadRecordOrEmpty(store_, options_.log, document->index));
   const ItemQuery query{.package = newest.package,
                         .item_prefix = newest.item,
                         .as_of = newest.index,

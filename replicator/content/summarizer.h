@@ -53,9 +53,10 @@ class PackageSummarizer {
 
   // The needs of the package that was visited last.
   const std::vector<PackageNeed>& needs() const { return state_.needs; }
-  Result<NeededDocument> Describe(const PackageNeed& need) const;
-  // Sets `received_us` to the time of the first version with the same content.
-  Status FindFirstReceipt(NeededDocument* document) const;
+  // Makes Describe cheaper for all of them: neighbouring records are decompressed together.
+  Status ReadAttachmentsOfNeeds();
+  // `first_receipt`: `received_us` is the time of the first version with the same content.
+  Result<NeededDocument> Describe(const PackageNeed& need, bool first_receipt = false) const;
 
  private:
   // What is known about the current package beside its summary.
@@ -68,6 +69,7 @@ class PackageSummarizer {
     std::map<std::string, uint64_t, std::less<>> deletions;  // the newest of each kind
     uint64_t unit_stated_by = 0;  // the last record that has stated a work unit
     std::set<std::string> units;  // that its living items name
+    std::unordered_map<uint64_t, Attachment> attachments;  // those that were read ahead, by record
   };
 
   Result<bool> Walk(const std::string& only, bool with_gone, const SummaryVisitor& each);
@@ -80,6 +82,7 @@ class PackageSummarizer {
   Status FindNamed(PackageSummary* summary);
   Status FollowRows(PackageSummary* summary);
   Result<NameId> MarkOfLack(const std::string& package, const PackageNeed& need);
+  Status FindFirstReceipt(const Record& newest, NeededDocument* document) const;
   Result<Attachment> AttachmentAt(uint64_t index) const;
 
   const Store& store_;

@@ -226,18 +226,24 @@ Result<v1::ShowPackageResponse> ReadPackage(const client::NodeStubs& node,
   return client::ReadWhole(node.tender, &v1::Tender::Stub::ShowPackage, request);
 }
 
+PackageAtSite AtSite(const client::NodeView& view, const v1::ShowPackageResponse& answer) {
+  PackageAtSite site{view.label(), answer.package(), client::NotStored(answer)};
+  for (const auto& own : answer.items()) {
+    if (own.kind() == v1::RECORD_KIND_PUT) site.versions.emplace(own.item(), own.index());
+  }
+  for (const auto& needed : answer.documents()) {
+    uint64_t& index = site.versions[needed.item()];
+    index = std::max(index, needed.index());
+  }
+  return site;
+}
+
 PackageAtSite AskSite(client::Cluster* cluster, const client::NodeView& view,
                       const v1::ShowPackageRequest& request) {
   const auto read =
       view.reachable ? ReadPackage(*cluster->Stubs(view.address), request) : view.error;
   if (!read.ok()) return {.name = view.label(), .error = read.status().ToString()};
-  PackageAtSite site{view.label(), read->package(), client::NotStored(*read)};
-  for (const auto& own : read->items()) site.versions.emplace(own.item(), own.index());
-  for (const auto& needed : read->documents()) {
-    uint64_t& index = site.versions[needed.item()];
-    index = std::max(index, needed.index());
-  }
-  return site;
+  return AtSite(view, *read);
 }
 
 struct ShowOptions {
@@ -393,7 +399,9 @@ Result<ShownPackage> RunPackageShow(Context* context, const ShowOptions& options
   request.set_living(true);
   for (const client::NodeView& view :
        client::OfLog(context->handle.cluster()->nodes(), request.log())) {
-    shown.sites.push_back(AskSite(context->handle.cluster(), view, request));
+    shown.sites.push_back(view.address == node->address
+                              ? AtSite(view, answer)
+                              : AskSite(context->handle.cluster(), view, request));
   }
   RETURN_IF_ERROR(AddFiles(context, request, &shown));
   AddOwnNames(answer, &shown);

@@ -174,7 +174,8 @@ TEST_F(InventoryTest, StopsWhenTheVisitorHasEnough) {
   EXPECT_OK(ForEachPackage(store_, Now(), [&seen](const PackageInfo&) { return ++seen < 2; }));
   EXPECT_EQ(seen, 2);
   seen = 0;
-  EXPECT_OK(ForEachItem(store_, Now(), "a", [&seen](const ItemInfo&) { return ++seen < 2; }));
+  EXPECT_OK(ForEachItem(store_, Now(), *InspectPackage(store_, Now(), "a"),
+                        [&seen](const ItemInfo&) { return ++seen < 2; }));
   EXPECT_EQ(seen, 2);
 }
 
@@ -190,10 +191,10 @@ TEST_F(InventoryTest, CountsVersionsOfItems) {
                     std::to_string(item.latest.index) + "x" + std::to_string(item.versions));
     return true;
   };
-  ASSERT_OK(ForEachItem(store_, Now(), "a", add));
+  ASSERT_OK(ForEachItem(store_, Now(), *InspectPackage(store_, Now(), "a"), add));
   EXPECT_EQ(items, (Strings{"a/1@3x2", "a/2@4x2"}));
   items.clear();
-  ASSERT_OK(ForEachItem(store_, Scope(2), "a", add));
+  ASSERT_OK(ForEachItem(store_, Scope(2), *InspectPackage(store_, Scope(2), "a"), add));
   EXPECT_EQ(items, (Strings{"a/1@1x1", "a/2@2x1"}));
 }
 
@@ -523,8 +524,8 @@ TEST_F(InventoryTest, ItemsSayWhichDocumentsAreMissing) {
     }
     return true;
   };
-  ASSERT_OK(ForEachItem(store_, scope, "paket/1", add));
-  ASSERT_OK(ForEachItem(store_, scope, "paket/2", add));
+  ASSERT_OK(ForEachItem(store_, scope, *InspectPackage(store_, scope, "paket/1"), add));
+  ASSERT_OK(ForEachItem(store_, scope, *InspectPackage(store_, scope, "paket/2"), add));
   EXPECT_EQ(missing, (Strings{"paket/1 document/a.pdf", "paket/1 document/gone.pdf",
                               "paket/2 document/a.pdf"}));
 }
