@@ -558,7 +558,8 @@ Result<std::vector<FileFinding>> CompareDocuments(
     const std::vector<files::PlacedDocument>& documents, const std::string& dir, bool with_extra,
     const OnBytes& progress, const std::stop_token& stop, const PreservedAttributes& keeps) {
   ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(dir));
-  files::TreeScan scan = tree.Scan("", {.skip = files::IsOwnFile});
+  files::TreeScan scan;
+  if (with_extra) scan = tree.Scan("", {.skip = files::IsOwnFile});
   if (!scan.unreadable.empty()) {
     return Status(Code::kIo, Msg("directory {}/{} cannot be read", {dir, scan.unreadable.front()}));
   }
@@ -571,6 +572,12 @@ Result<std::vector<FileFinding>> CompareDocuments(
     done += document.size;
     progress(done, total);
     if (files::IsOwnFile(document.path)) continue;
+    if (!with_extra) {  // then the cost must not follow the size of the folder
+      const Result<files::FileFacts> facts = tree.Stat(document.path);
+      const Code code = facts.status().code();
+      if (code != Code::kNotFound && code != Code::kInvalid) RETURN_IF_ERROR(facts.status());
+      if (facts.ok()) scan.files[document.path] = *facts;
+    }
     FileFinding finding{placed.package, document.path, FileState::kMissing, {}, 0};
     if (const auto at = scan.files.find(document.path); at != scan.files.end()) {
       finding.changed_ns = at->second.ctime_ns;
@@ -582,7 +589,6 @@ Result<std::vector<FileFinding>> CompareDocuments(
     }
     findings.push_back(std::move(finding));
   }
-  if (!with_extra) return findings;
   const std::map<std::string, files::FileFacts> extra(scan.files.begin(), scan.files.end());
   for (const auto& [path, facts] : extra) {
     findings.push_back({kNoPackage, path, FileState::kExtra, {}, facts.ctime_ns});

@@ -311,6 +311,22 @@ TEST_F(RestoreFilesTest, NoFileBecomesSetUid) {
   EXPECT_EQ(compare(), "mode");
 }
 
+TEST_F(RestoreFilesTest, SomeFilesAreComparedWithoutTheRestOfTheFolder) {
+  for (const char* path : {"a/same", "b/gone", "c/folder", "d/other"}) Add(path, "isi");
+  EXPECT_EQ(Restore().files, 4u);
+  placed_.pop_back();
+  std::filesystem::remove_all(base_ / "to/b");
+  std::filesystem::remove(base_ / "to/c/folder");
+  std::filesystem::create_directory(base_ / "to/c/folder");
+  const auto findings =
+      CompareDocuments(placed_, (base_ / "to").string(), false, [](uint64_t, uint64_t) {});
+  ASSERT_OK(findings);
+  ASSERT_THAT(*findings, SizeIs(3));
+  EXPECT_EQ(findings->at(0).state, FileState::kIdentical);
+  EXPECT_EQ(findings->at(1).state, FileState::kMissing);
+  EXPECT_EQ(findings->at(2).state, FileState::kMissing);
+}
+
 TEST_F(RestoreFilesTest, ANameThatIsTooLongDoesNotStopTheOthers) {
   Add(std::string(300, 'a'), "satu");
   Add(std::string(300, 'b') + "/file", "dua");
