@@ -32,7 +32,7 @@ class Scanner {
         ASSIGN_OR_RETURN(const TransactionBoundary end,
                          FirstBoundaryAfter(log_, part, scan_.until));
         RETURN_IF_ERROR(End(end, /*has_skipped_rows=*/true));
-      } else if (!std::exchange(leaps_, false) && last_.index < scan_.until) {
+      } else if (!(last_.index >= from && FarRecord()) && last_.index < scan_.until) {
         return {Code::kUnavailable,
                 Msg("the site has not sent all records up to {}", {scan_.until})};
       }
@@ -63,8 +63,7 @@ class Scanner {
       if (!first_) first_ = batch.marker;
       if (record.item.starts_with(kTransactionPrefix)) {
         RETURN_IF_ERROR(End(batch));
-        leaps_ = FarRecord().has_value();
-        return !leaps_;
+        return !FarRecord();
       }
       if (scan_.skips_copies && first_->xid == 0) {
         part_of_copy_ = record.index;
@@ -95,7 +94,6 @@ class Scanner {
   std::optional<capture::Marker> first_;  // of the open transaction
   RowTally tally_;
   uint64_t part_of_copy_ = 0;  // the marker at which Run skips to the end of a copy; 0: none
-  bool leaps_ = false;         // the reading has stopped for a FarRecord
 };
 
 struct WrittenKey {
