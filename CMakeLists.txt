@@ -12,7 +12,7 @@ kembar_require_new(${CMAKE_COMMAND})  # the next line would not say where to get
 cmake_minimum_required(VERSION 4.4)
 # The default build is the one that is deployed. It has no NDEBUG, and keeps line numbers for a stack trace.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1" CACHE STRING "Flags of the compiler in a Release build")
-project(kembar VERSION 0.9.0 LANGUAGES CXX)
+project(kembar VERSION 0.10.0 LANGUAGES CXX)
 
 # clang compiles faster, and uses GCC's standard library. Left to itself, it would take Debian's older one.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")

@@ -22,7 +22,6 @@ namespace {
 constexpr char kImportedStages[] = "jadwal/";
 constexpr size_t kStageRowBytesMax = size_t{64} << 10;
 constexpr size_t kTenderCodeBytesMax = 300;
-constexpr int kSummarizerRevision = 2;  // tells two builds of one version apart
 
 nlohmann::json StageRow(std::string_view payload) {
   if (payload.size() > kStageRowBytesMax) return {};
@@ -261,8 +260,8 @@ Result<std::vector<std::string>> PrefixesOfDetailRows(const Store& store,
 NameId BasisOfSummaries(const PageSettings& settings, const PackageRules& rules) {
   const PageSettings used{.tenders = settings.tenders, .schedules = settings.schedules};
   const int64_t sample_us = StageTime("2020-01-01", settings.zone, false).value_or(0);
-  return IdOfName(fmt::format("{}/{} {} {} {}", KEMBAR_VERSION, kSummarizerRevision,
-                              rules.unfinished.lost_at, sample_us, EncodePageSettings(used)));
+  return IdOfName(fmt::format("{} {} {} {}", KEMBAR_VERSION, rules.unfinished.lost_at, sample_us,
+                              EncodePageSettings(used)));
 }
 
 }  // namespace kembar
