@@ -374,14 +374,11 @@ ConfigSection ConfigFile::One(std::string_view name) const {
 std::vector<std::string> KeepFixed(const std::vector<ConfigTable>& running,
                                    const std::vector<ConfigTable>& next,
                                    const std::vector<std::string_view>& live) {
-  const auto is_live = [&live](std::string_view name) {
-    return std::find(live.begin(), live.end(), name) != live.end();
-  };
+  const auto is_live = [&live](std::string_view name) { return std::ranges::contains(live, name); };
   std::vector<std::string> changed;
   for (const ConfigTable& table : next) {
-    const auto before =
-        std::find_if(running.begin(), running.end(),
-                     [&table](const ConfigTable& one) { return one.name == table.name; });
+    const auto before = std::ranges::find_if(
+        running, [&table](const ConfigTable& one) { return one.name == table.name; });
     if (table.name.starts_with("[[") || before == running.end()) continue;
     const std::string section(WithoutBrackets(table.name));
     if (is_live(section)) continue;

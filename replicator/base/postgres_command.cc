@@ -30,8 +30,7 @@ bool IsSocketHost(std::string_view host) { return host.starts_with('/') || host.
 std::string StatementWord(const std::string& statement) {
   const bool is_inert =
       statement.find_first_of("\"$`\\!") == statement.npos && PlainLine(statement) == statement;
-  return is_inert && statement.find('\'') != statement.npos ? '"' + statement + '"'
-                                                            : ShellWord(statement);
+  return is_inert && statement.contains('\'') ? '"' + statement + '"' : ShellWord(statement);
 }
 
 // psql takes a name with '=' or "://" for a connection string.

@@ -233,8 +233,7 @@ Result<ExportResult> ExportLog(const client::LogHandle& handle, const std::strin
                    office::ReadQuarantines(handle, {.node = handle.at()}));
   const std::vector<Document> quarantined = DocumentsIn(quarantines);
   std::vector<Digest> wanted;
-  for (const Document& one : quarantined)
-    wanted.insert(wanted.end(), one.chunks.begin(), one.chunks.end());
+  for (const Document& one : quarantined) wanted.append_range(one.chunks);
   RETURN_IF_ERROR(
       CopyChunks(fetcher, std::move(wanted), handle.audience(), &copy).Prepend(copying));
   if (const std::string lines = office::QuarantineLines(quarantines); !lines.empty()) {

@@ -25,9 +25,7 @@ Result<CopyPlan> PlanCopy(const client::LogHandle& handle, LogCopy* copy) {
     added = plan.AddNewest(frame);
     return added.ok();
   };
-  const auto take = [&](const auto& answer) {
-    return std::all_of(answer.records().begin(), answer.records().end(), add);
-  };
+  const auto take = [&](const auto& answer) { return std::ranges::all_of(answer.records(), add); };
   RETURN_IF_ERROR(client::ListAnswers(node.get(), request, take)
                       .Prepend(Msg("read what the log already holds")));
   RETURN_IF_ERROR(added);

@@ -241,10 +241,8 @@ std::string QuotedPrintable(const std::string& line) {
 // Text for a header. It becomes encoded words (RFC 2047) unless it is ASCII without any of
 // `special`, and does not look like such a word itself.
 std::string HeaderText(std::string_view text, std::string_view special) {
-  const auto is_plain = [special](char c) {
-    return c >= ' ' && c <= '~' && special.find(c) == std::string::npos;
-  };
-  if (std::ranges::all_of(text, is_plain) && text.find("=?") == std::string::npos) {
+  const auto is_plain = [special](char c) { return c >= ' ' && c <= '~' && !special.contains(c); };
+  if (std::ranges::all_of(text, is_plain) && !text.contains("=?")) {
     return std::string(text);
   }
   constexpr size_t kWordBytes = 18;  // three characters each, in a line of at most 76

@@ -151,9 +151,7 @@ std::vector<Situation> SituationsOf(const SituationFacts& facts) {
 
 std::vector<NextStep> NextSteps(const std::vector<Situation>& situations) {
   std::vector<NextStep> steps;
-  const auto add = [&steps](const Situation& one) {
-    steps.insert(steps.end(), one.steps.begin(), one.steps.end());
-  };
+  const auto add = [&steps](const Situation& one) { steps.append_range(one.steps); };
   auto first = situations.begin();
   while (first != situations.end() && first->Has(trait::kBlocksSpse)) add(*first++);
   if (first == situations.end()) return steps;

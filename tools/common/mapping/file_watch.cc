@@ -41,8 +41,7 @@ bool MayBePathOfFile(std::string_view text) {
   const std::string_view name = text.substr(text.rfind('/') + 1);
   const size_t dot = name.rfind('.');
   if (dot == name.npos) {
-    return name.size() < text.size() && name.size() >= kMadeUpNameBytesMin &&
-           name.find(' ') == name.npos;
+    return name.size() < text.size() && name.size() >= kMadeUpNameBytesMin && !name.contains(' ');
   }
   const std::string_view ending = name.substr(dot + 1);
   const auto plain = [](unsigned char c) { return std::isalnum(c) != 0; };
@@ -62,8 +61,7 @@ bool EndsLikeColumn(std::string_view name, std::string_view known) {
 
 // "kontrak_berkas_id" and "kontrak_id_berkas" mean the table "berkas".
 bool IsNamedAsKeyOf(const std::string& name, const TableName& table) {
-  if (name.find("id") == name.npos || name.find(table.table.substr(0, 3)) == name.npos)
-    return false;
+  if (!name.contains("id") || !name.contains(table.table.substr(0, 3))) return false;
   const std::string words = "_" + name + "_";
   const auto has = [&words](const std::string& word) {
     return words.ends_with("_" + word + "_id_") || words.ends_with("_id_" + word + "_");
@@ -81,9 +79,8 @@ void WatchNumbers(const AttachmentColumn& rule, std::string_view value, WatchedF
 // In the rows that a condition leaves out, a plain number may mean another table.
 void WatchOtherKinds(const AttachmentColumn& rule, const capture::Row& row, WatchedFiles* watched) {
   const std::string value = rule.column.Of(row).value_or("");
-  const bool means_files =
-      rule.table == rule.to || !IsDigits(value) ||
-      SmallLettersOf(rule.written).find(SingularOf(rule.to)) != std::string::npos;
+  const bool means_files = rule.table == rule.to || !IsDigits(value) ||
+                           SmallLettersOf(rule.written).contains(SingularOf(rule.to));
   if (means_files) WatchNumbers(rule, value, watched);
 }
 
@@ -156,8 +153,7 @@ void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const ca
 void Mapping::ReadDoubtfulRules() {
   // With kDoubtfulFiles, no package is complete anyway.
   const size_t line = text_.find(kDoubtsAboutFiles);
-  if (line == text_.npos || text_.find(kDoubtfulFiles) != text_.npos || !HasRulesForFiles(*this))
-    return;
+  if (line == text_.npos || text_.contains(kDoubtfulFiles) || !HasRulesForFiles(*this)) return;
   std::string text = text_;
   const std::string mark = "\n" + std::string(kDoubtMark);
   for (size_t at = text.find(mark); at != text.npos; at = text.find(mark, at))

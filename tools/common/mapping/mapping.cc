@@ -166,8 +166,7 @@ void Mapping::Store(const ConfigFile& file) {
   const bool leads =
       attachments_.LeadToFiles() || std::ranges::any_of(document_columns_, in_package);
   // A text that was stored before has lost its comments, but has kept this ending.
-  const bool doubts =
-      text_.find(kDoubtsAboutFiles) != std::string::npos || text_.ends_with(kNoRowLeadsToFiles);
+  const bool doubts = text_.contains(kDoubtsAboutFiles) || text_.ends_with(kNoRowLeadsToFiles);
   if ((has_rules && !leads) || doubts) stored_ += kNoRowLeadsToFiles;
 }
 

@@ -76,17 +76,14 @@ std::string Tidy(std::string dump) {
 // pg_dump limits its wait for a lock with statement_timeout. The server may say so in any
 // language, but pg_dump adds the statement in English.
 bool GaveUpWaiting(const std::string& errors) {
-  return errors.find("canceling statement") != std::string::npos ||
-         (errors.find("uery was: LOCK TABLE") != std::string::npos &&
-          errors.find("permission denied") == std::string::npos);
+  return errors.contains("canceling statement") ||
+         (errors.contains("uery was: LOCK TABLE") && !errors.contains("permission denied"));
 }
 
 Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   std::string why = OneLine(ReadableText(end.errors.substr(0, 500)));
   if (why.empty()) why = end.failure;
-  const auto mentions = [&why](std::string_view words) {
-    return why.find(words) != std::string::npos;
-  };
+  const auto mentions = [&why](std::string_view words) { return why.contains(words); };
   Msg hint;
   if (mentions("permission denied"))
     hint = Msg("the agent's role must be able to read every table");

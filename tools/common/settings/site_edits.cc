@@ -202,8 +202,7 @@ std::string OwnDrillEntry(const std::string& institution) {
 
 std::string WithAccess(const std::string& text, const std::string& institution,
                        const std::string& log, bool administer) {
-  if (const std::string for_now = PeopleEntryForNow(institution, log);
-      text.find(for_now) != text.npos)
+  if (const std::string for_now = PeopleEntryForNow(institution, log); text.contains(for_now))
     return absl::StrReplaceAll(text, {{for_now, PeopleEntry(institution, log, administer)}});
   TomlLines lines = absl::StrSplit(text, '\n');
   size_t everybody = lines.size();

@@ -28,8 +28,7 @@ Result<ArchiveRunStart> PlanStart(const std::vector<FittedEnd>& ends) {
   // Only a step of this log's own history can say that another one was left.
   std::set<std::string> left;
   for (const FittedEnd& one : ends) {
-    if (one.fit == EndFit::kContinued)
-      left.insert(one.end.head.left.begin(), one.end.head.left.end());
+    if (one.fit == EndFit::kContinued) left.insert_range(one.end.head.left);
   }
   ArchiveRunStart start{.end = {}, .left = {left.begin(), left.end()}, .others = {}};
   std::vector<HistoryEnd> usable;

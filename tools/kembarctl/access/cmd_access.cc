@@ -214,8 +214,7 @@ Result<AccessReport> RunAccess(Context* context, const AccessOptions& options) {
   warn(received.ok() ? damage : received.status());
   if (received.ok()) {
     report.received.emplace();
-    for (const auto& [issuer, of_ca] : received->by_issuer())
-      report.received->insert(report.received->end(), of_ca.begin(), of_ca.end());
+    for (const auto& [issuer, of_ca] : received->by_issuer()) report.received->append_range(of_ca);
   }
   const auto holders = office::ListCertificateHolders(site);
   warn(holders.status());

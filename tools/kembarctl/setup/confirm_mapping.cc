@@ -54,8 +54,7 @@ std::set<propose::RuleMark> DoubtfulAmong(const std::vector<propose::PreviewPack
                                           const std::string& text) {
   std::set<propose::RuleMark> rules;
   const std::string unchanged = propose::WithDoubtful(text, &rules);
-  for (const propose::PreviewPackage& one : packages)
-    rules.insert(one.rules.begin(), one.rules.end());
+  for (const propose::PreviewPackage& one : packages) rules.insert_range(one.rules);
   std::erase_if(rules, [&](const propose::RuleMark& rule) {
     const std::set<propose::RuleMark> alone = {rule};
     return propose::WithDoubtful(text, &alone) == unchanged;
@@ -199,8 +198,7 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   answer.verdict = MappingVerdict::kSame;
   // A yes changes the text only if it puts rules in force, or if the line kDoubtfulFiles, which
   // keeps all packages from being complete, can be checked again.
-  if (!adds && (!trusting.ok() || mapping.text().find(kDoubtfulFiles) == std::string::npos))
-    return answer;
+  if (!adds && (!trusting.ok() || !mapping.text().contains(kDoubtfulFiles))) return answer;
   ASSIGN_OR_RETURN(answer.text, propose::MarkDoubtfulFiles(survey, confirmed));
   return answer;
 }

@@ -88,9 +88,7 @@ Status DropNamedChanceRules(Survey* survey, const mapping::Mapping& given,
   std::vector<ProposedRule> kept = *rules;
   std::vector<std::string> notes;
   RETURN_IF_ERROR(DropChanceRules(survey, given, &kept, &notes));
-  const auto is_named = [&unfolded](const std::string& note) {
-    return unfolded.find(note) != std::string::npos;
-  };
+  const auto is_named = [&unfolded](const std::string& note) { return unfolded.contains(note); };
   if (std::ranges::all_of(notes, is_named)) *rules = std::move(kept);
   return {};
 }

@@ -334,8 +334,7 @@ bool LooksLikeFileName(std::string_view text) {
       text.find_first_of("/@\n") != std::string_view::npos)
     return false;
   const std::string_view ending = text.substr(dot + 1);
-  return ending.size() >= 2 && ending.size() <= 5 && !IsDigits(ending) &&
-         ending.find(' ') == std::string_view::npos;
+  return ending.size() >= 2 && ending.size() <= 5 && !IsDigits(ending) && !ending.contains(' ');
 }
 
 FileTable TableOfTemplate(const Fields& fields, const FileIndex& index, size_t table,

@@ -180,8 +180,7 @@ std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks)
     if (marks != nullptr && std::ranges::none_of(*marks, is_it)) {
       out += comment;
       files_stay_doubtful = files_stay_doubtful || rule.starts_with("[[attachment") ||
-                            rule.starts_with("[[document") ||
-                            rule.find("\nwhere = ") != std::string::npos;
+                            rule.starts_with("[[document") || rule.contains("\nwhere = ");
       continue;
     }
     if (!rule.ends_with('\n')) rule += "\n";

@@ -132,8 +132,7 @@ Result<ExampleFit> SettleExample(Study* study, const mapping::Mapping& given,
 }
 
 bool HasLineOfDoubt(const std::string& text) {
-  return text.find(kDoubtfulFiles) != text.npos ||
-         text.find(mapping::kDoubtsAboutFiles) != text.npos;
+  return text.contains(kDoubtfulFiles) || text.contains(mapping::kDoubtsAboutFiles);
 }
 
 // Adds the files that only `wider` gives to a package of `mapping`.

@@ -248,8 +248,7 @@ Result<std::vector<FileTable>> FindRowFolders(const Study& study, const mapping:
                          (table.doubtful ? 1 : 1.2) * (trial.HasFixedNumber() ? 0.9 : 1);
     return std::tuple(worth, std::ranges::count(*trial.folders.begin(), '/'), place != placed.end(),
                       place != placed.end() && place->tie == PackageRelation::kPackage,
-                      table.path.find(":%") == std::string::npos,
-                      study.links.Of(*trial.anchor) != nullptr);
+                      !table.path.contains(":%"), study.links.Of(*trial.anchor) != nullptr);
   });
   // Greedy set packing: the best trial first, and none that shares a file with a chosen one.
   std::vector<bool> taken(states->size());

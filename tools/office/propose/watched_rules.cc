@@ -86,9 +86,8 @@ class WatchedRuleFinder {
            const std::string& is) {
     if (!seen_.emplace(column, is).second) return;
     const auto has_it = [&](const ProposedRule& rule) {
-      return rule.table == table_.Display() &&
-             rule.keys.find(KeyLine("", column)) != std::string::npos &&
-             rule.keys.find(KeyLine("is", is)) != std::string::npos;
+      return rule.table == table_.Display() && rule.keys.contains(KeyLine("", column)) &&
+             rule.keys.contains(KeyLine("is", is));
     };
     const auto is_given = [&](const mapping::AttachmentColumn& rule) {
       return rule.table == table_ && rule.written == column &&

@@ -109,8 +109,7 @@ Result<std::vector<std::string>> LinesToReach(std::string_view shown, const std:
   if (!read_only || listed) return lines;
   // Versions of systemd read these characters in different ways.
   const auto is_unfit = [](unsigned char c) {
-    return c < ' ' ||
-           std::string_view("%\\\"'").find(static_cast<char>(c)) != std::string_view::npos;
+    return c < ' ' || std::string_view("%\\\"'").contains(static_cast<char>(c));
   };
   if (std::ranges::any_of(folder, is_unfit)) {
     return Status(Code::kInvalid, Msg("a unit of systemd cannot name the folder {}", {folder}),

@@ -100,8 +100,7 @@ Msg LateText(const TakeoverHistory& history, const PackageLabels& labels, const 
       LateLines(history.Part(/*of_clones=*/false), labels, only,
                 Msg("This data came too late for a takeover. Kembar has not entered it into SPSE. "
                     "The committee decides about it."));
-  for (const Msg& line : LateLines(history.Part(/*of_clones=*/true), labels, only, CloneDataMsg()))
-    lines.push_back(line);
+  lines.append_range(LateLines(history.Part(/*of_clones=*/true), labels, only, CloneDataMsg()));
   for (const Msg& sentence : history.Unexamined()) lines.push_back(sentence + "\n");
   return lines.empty() ? Msg() : Msg::Join(lines, "");
 }

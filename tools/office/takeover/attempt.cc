@@ -171,8 +171,7 @@ Result<std::set<std::string>> TakeoverAttempt::SkippedSources() const {
         common::IsLive(preflight_.StateReportOf(source)->state))
       skipped.erase(source);
   }
-  for (const restore::Loss& loss : given_up_)
-    skipped.insert(loss.subjects.begin(), loss.subjects.end());
+  for (const restore::Loss& loss : given_up_) skipped.insert_range(loss.subjects);
   return skipped;
 }
 

@@ -214,8 +214,7 @@ Status TakeoverAttempt::DraftJournal() {
   const TakeoverFacts& facts = preflight_.facts;
   journal_.remarks = command_->of_rehearsal;
   if (facts.database) {
-    for (const Msg& setting : facts.database->blocking_settings)
-      journal_.remarks.push_back(setting);
+    journal_.remarks.append_range(facts.database->blocking_settings);
     if (const Msg zone = ZoneWarning(facts.database->zones); !zone.empty())
       journal_.remarks.push_back(zone);
   } else if (!facts.directory) {

@@ -39,8 +39,7 @@ std::vector<std::string> PackagesOfOutcome(const RecoveryAccount& account,
                                            const RepairCommands& repairs) {
   std::vector<std::string> packages = account.Packages();
   packages.append_range(std::views::keys(account.earlier));
-  for (const restore::Loss& loss : losses)
-    packages.insert(packages.end(), loss.cost.packages.begin(), loss.cost.packages.end());
+  for (const restore::Loss& loss : losses) packages.append_range(loss.cost.packages);
   if (!repairs.shortfall.contains("spoiled")) return packages;
   for (const common::Json& one : repairs.shortfall.at("spoiled"))
     packages.push_back(one.value("package", ""));

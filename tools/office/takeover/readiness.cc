@@ -77,8 +77,7 @@ TakeoverTime ForecastTakeover(const client::LogHandle& handle, const Preflight& 
   if (!drill_records.ok())
     return {std::nullopt, Msg("It is not known how long the takeover will take: {}",
                               {drill_records.status().what()})};
-  for (const Msg& failed : WarningsOfDrills(*drill_records, preflight.facts.site))
-    agenda->warnings.push_back(failed);
+  agenda->warnings.append_range(WarningsOfDrills(*drill_records, preflight.facts.site));
   if (reopening) return {reopening->all_seconds, reopening->text, reopening->open_seconds};
   return ExpectTakeoverTime(*drill_records, preflight.facts);
 }

@@ -38,9 +38,7 @@ Deletion LastRun(const Instants& instants, const std::string& own_row) {
   Deletion run{.items = {}, .whole = anchor != instants.end(), .standing = true};
   if (!run.whole) anchor = std::ranges::find_if(instants, deletes);
   if (anchor == instants.end()) return run;
-  const auto take = [&run](const Instant& instant) {
-    run.items.insert(run.items.end(), instant.deletions.begin(), instant.deletions.end());
-  };
+  const auto take = [&run](const Instant& instant) { run.items.append_range(instant.deletions); };
   for (auto at = instants.begin(); at != std::next(anchor); ++at) {
     take(at->second);
     if (at->second.IsWork() && !run.whole) run.standing = false;

@@ -138,8 +138,7 @@ Result<Lineage> Lineage::Read(history::LogReader* log) {
     RETURN_IF_ERROR(log->List(query, [&](const history::Version& version) {
       // A restore has fitted nothing by a record that it could not read.
       const Result<capture::SqlTables> sql = capture::DecodeSqlTables(version.payload);
-      if (sql.ok() && version.item == query.item_prefix)
-        last_sql.insert(last_sql.end(), sql->changed.begin(), sql->changed.end());
+      if (sql.ok() && version.item == query.item_prefix) last_sql.append_range(sql->changed);
       return Status::Ok();
     }));
   }

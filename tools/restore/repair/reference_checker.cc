@@ -37,8 +37,7 @@ std::set<std::string> ReferenceChecker::ColumnsOf(const capture::TableShape& tab
     if (rule.table != mapping_.RuleTable(table)) continue;
     // A rule may name a column inside a template.
     for (const capture::Column& column : table.columns) {
-      if ((rule.column + " " + rule.only.where).find(column.name) != std::string::npos)
-        columns.insert(column.name);
+      if ((rule.column + " " + rule.only.where).contains(column.name)) columns.insert(column.name);
     }
   }
   if (!foreign_keys_.contains(table.name)) return columns;

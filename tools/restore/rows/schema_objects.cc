@@ -70,10 +70,9 @@ Status Check(const Statement& statement) {
   if (kind == "ALTER DATABASE" || kind == "ALTER ROLE") {
     // The position of SET in ALTER ROLE r IN DATABASE current SET, or in ALTER ROLE r SET.
     const size_t set = SetsRoleInDatabase(statement) ? 6 : 3;
-    const bool sets =
-        words.size() > set + 1 && words[set] == "SET" &&
-        (kind == "ALTER ROLE" || statement.sql.starts_with(kAlterDatabase)) &&
-        postgres::kCapturedSettings.find(" " + words[set + 1] + " ") != std::string::npos;
+    const bool sets = words.size() > set + 1 && words[set] == "SET" &&
+                      (kind == "ALTER ROLE" || statement.sql.starts_with(kAlterDatabase)) &&
+                      postgres::kCapturedSettings.contains(" " + words[set + 1] + " ");
     if (!sets) return {Code::kDenied, Msg("{} may only change settings that are captured", {kind})};
   }
   if (kind == "CREATE ROLE" && (words.size() > 4 || (words.size() == 4 && words[3] != "LOGIN"))) {
@@ -182,8 +181,7 @@ bool NeedsSuperuser(const SchemaObject& object) {
     return true;
   // The owner of one of its types may create a cast. Only PostgreSQL's own types have no schema.
   if (object.type == "CAST")
-    return object.name.find('.') == std::string::npos ||
-           object.sql.find(" WITHOUT FUNCTION") != std::string::npos;
+    return !object.name.contains('.') || object.sql.contains(" WITHOUT FUNCTION");
   return object.type == "FUNCTION" && CheckSchemaSql(object.sql).ok() &&
          std::ranges::any_of(postgres::SplitStatements(object.sql), [](const Statement& one) {
            const auto is_internal = [](const std::string& a, const std::string& b) {
