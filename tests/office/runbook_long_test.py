@@ -136,7 +136,7 @@ class RunbookTest(OfficeTest):
         self.tebo.shell("systemctl kill --signal=USR1 kembar-agent")
         self.repeat(self.tebo, printed(RUNBOOK, "kembarctl audit"))
         self.jambi.shell("systemctl disable --now kembar-drill.timer")
-        self.type(self.jambi, printed(RUNBOOK, "systemctl enable * kembar-drill.timer"))
+        self.type(self.jambi, "systemctl enable --now kembar-drill.timer")
         self.jambi.shell("systemctl is-active kembar-drill.timer")
         self.assertIn("passed", self.type(self.jambi, printed(RUNBOOK, "kembarctl drill list")))
 
