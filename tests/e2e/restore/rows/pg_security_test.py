@@ -133,7 +133,7 @@ class PgSecurityTest(PgTest):
         self.assertFalse(os.path.exists(self.path("shell")))
 
     def the_upgrade_gives_the_sink_a_role(self):
-        """A standby of the earlier sample goes on after the statements of docs/reference/old-releases.md."""
+        """A standby of the earlier sample goes on after the statements of docs/more/upgrade.md."""
         self.server.sql("postgres", "DO $$BEGIN CREATE ROLE kembar; EXCEPTION WHEN duplicate_object THEN NULL; END$$;"
                                     "ALTER ROLE kembar LOGIN REPLICATION")
         self.agents[-1].stop()
@@ -145,7 +145,7 @@ class PgSecurityTest(PgTest):
         for said in (health, self.check(old).out):
             self.assertRegex(" ".join(said.split()), "waits for another role.*docs/more/upgrade.md")
         old.stop()
-        self.server.sql("siaga", printed("docs/reference/old-releases.md", "*CREATE ROLE kembar_standby *"))
+        self.server.sql("siaga", printed("docs/more/upgrade.md", "*CREATE ROLE kembar_standby *"))
         sink = self.sink("baru", self.server.dsn("siaga", user="kembar_standby")).start()
         end = self.end_transaction()
         wait_for("the sink to go on", lambda: sink.metric("kembar_agent_sink_applied_index") == end)
