@@ -31,16 +31,6 @@ OldJson ObjectOf(const Record& record) {
   return json.is_object() ? std::move(json) : OldJson();
 }
 
-// Empty if there is no such text.
-std::string TextIn(const OldJson& object, const std::string& key) {
-  const auto found = object.find(key);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
-std::string PayloadOf(const OldJson& json) {
-  return json.dump(-1, ' ', false, OldJson::error_handler_t::replace);
-}
-
 // The path below the uploads directory that a column's value names; empty: it names none.
 std::string PathIn(std::string_view value, std::string_view base) {
   if (value.starts_with(base)) value.remove_prefix(base.size());
@@ -61,7 +51,7 @@ std::string PlaceOfRow(const std::string& package, const std::string& table,
 
 std::string RowOfReference(const Record& reference) {
   const OldJson json = ObjectOf(reference);
-  return PlaceOfRow(reference.package, TextIn(json, "table"), TextIn(json, "key"));
+  return PlaceOfRow(reference.package, TextAt(json, "table"), TextAt(json, "key"));
 }
 
 // The record stays readable in the log, and has no effect.
@@ -76,7 +66,7 @@ void MakeNote(Record* record) {
 void SetMember(OldJson json, const char* key, const std::string& value, Record* record) {
   if (!json.is_object()) return;
   json[key] = value;
-  std::string payload = PayloadOf(json);
+  std::string payload = JsonLine(json);
   if (payload.size() <= kPayloadBytesMax) record->payload = std::move(payload);
 }
 
@@ -121,7 +111,7 @@ void ItemConverter::Survey(const Record& record) {
     const OldJson shape = ObjectOf(record);
     const OldJson& root = shape.contains("root") ? shape["root"] : shape;
     roots_[name.table.Display()][transaction_begins_] =
-        TextIn(root, "schema") + "." + TextIn(root, "table");
+        TextAt(root, "schema") + "." + TextAt(root, "table");
   } else if (name.kind == ItemKind::kTransaction) {
     transaction_begins_ = record.index + 1;
     within_copy_ = false;
@@ -163,7 +153,7 @@ void ItemConverter::ConvertContent(Record* record) {
   if (record->package != kNoPackage || record->source.starts_with(kPersonSource)) return;
   if (item.starts_with(kTransactionPrefix) || item.starts_with(kTransactionPartPrefix)) {
     const OldJson marker = ObjectOf(*record);
-    const Result<int64_t> committed = ParseTime(TextIn(marker, "committed"));
+    const Result<int64_t> committed = ParseTime(TextAt(marker, "committed"));
     if (committed.ok()) SetMember(marker, "committed", JsonTime(*committed), record);
   } else if (item.starts_with(kMappingPrefix) && record->kind == RecordKind::kPut) {
     const auto differ = [](const auto& a, const auto& b) { return a.second != b.second; };
@@ -189,18 +179,18 @@ void ItemConverter::ConvertContract(Record* record) {
     return;
   }
   // Format 1 also encoded the characters that are not ASCII.
-  if (const std::string number = TextIn(contract, "contract_number"); !number.empty()) {
+  if (const std::string number = TextAt(contract, "contract_number"); !number.empty()) {
     record->item = ManualItem(number);
   }
   const bool entered = contract["entered"] == true;
-  const OldJson entry = {{"entered_by", TextIn(contract, "entered_by")},
-                         {"entered_at", TextIn(contract, "entered_at")},
-                         {"spse_code", TextIn(contract, "spse_code")}};
+  const OldJson entry = {{"entered_by", TextAt(contract, "entered_by")},
+                         {"entered_at", TextAt(contract, "entered_at")},
+                         {"spse_code", TextAt(contract, "spse_code")}};
   for (const char* key : {"entered", "entered_by", "entered_at", "spse_code"}) contract.erase(key);
   if (contract.value("recommendation_letter", OldJson("")).is_null()) {
     contract["recommendation_letter"] = "";
   }
-  std::string facts = PayloadOf(contract);
+  std::string facts = JsonLine(contract);
   const Digest digest = Sha256({facts});
   const bool known = std::exchange(contracts_[place], digest) == digest;
   const std::string entered_item = kEnteredPrefix + record->item.substr(sizeof kManualPrefix - 1);
@@ -208,7 +198,7 @@ void ItemConverter::ConvertContract(Record* record) {
     record->payload = std::move(facts);
   } else if (known && entered_item.size() <= kNameBytesMax) {
     record->item = entered_item;
-    record->payload = PayloadOf(entry);
+    record->payload = JsonLine(entry);
   }  // Otherwise the contract is listed as not entered, and its payload keeps who entered it.
 }
 
@@ -260,7 +250,7 @@ std::vector<std::string> ItemConverter::DocumentsOf(const Record& row) const {
   for (const PathColumn& rule : mappings_[mapping_ - 1].second) {
     if (rule.table != root) continue;
     if (values.is_null()) values = ObjectOf(row);
-    const std::string path = PathIn(TextIn(values, rule.column), rule.base);
+    const std::string path = PathIn(TextAt(values, rule.column), rule.base);
     if (path.empty() || documents.size() == kRecordDocumentsMax) continue;
     std::string document = DocumentItem(EncodePath(path));
     if (std::ranges::count(documents, document) == 0) documents.push_back(std::move(document));

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <string>
 #include <string_view>
 
 namespace kembar {
@@ -33,5 +34,23 @@ inline constexpr size_t kOrderedJsonMembersMax = 10'000;
 // Json is nlohmann::json or nlohmann::ordered_json.
 template <class Json = nlohmann::json>
 Json ParseJson(std::string_view text, const JsonLimits& limits = {});
+
+// The value on one line. Bytes that are not UTF-8 become U+FFFD.
+template <class Json>
+std::string JsonLine(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+// These return an empty value if the key is missing or has another type.
+template <class Json>
+std::string TextAt(const Json& json, std::string_view key) {
+  const auto found = json.find(key);
+  return found != json.end() && found->is_string() ? found->template get<std::string>() : "";
+}
+template <class Json>
+uint64_t NumberAt(const Json& json, std::string_view key) {
+  const auto found = json.find(key);
+  return found != json.end() && found->is_number_unsigned() ? found->template get<uint64_t>() : 0;
+}
 
 }  // namespace kembar

@@ -55,10 +55,6 @@ Status ReadPagePayload(std::string_view payload, const Msg& what, const Read& re
   return {};
 }
 
-std::string PagePayload(const nlohmann::json& json) {
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
 }  // namespace
 
 std::string LooseName(std::string_view text) {
@@ -99,14 +95,14 @@ Result<std::string> AccountName(std::string_view typed) {
 
 std::string EncodeAccount(const Account& account) {
   const PasswordHash& password = account.password;
-  return PagePayload({{"all", account.all},
-                      {"units", account.units},
-                      {"scrypt",
-                       {{"n", password.n},
-                        {"r", password.r},
-                        {"p", password.p},
-                        {"salt", ToHex(password.salt)},
-                        {"hash", ToHex(password.hash)}}}});
+  return JsonLine<nlohmann::json>({{"all", account.all},
+                                   {"units", account.units},
+                                   {"scrypt",
+                                    {{"n", password.n},
+                                     {"r", password.r},
+                                     {"p", password.p},
+                                     {"salt", ToHex(password.salt)},
+                                     {"hash", ToHex(password.hash)}}}});
 }
 
 Result<Account> DecodeAccount(const std::string& name, std::string_view payload) {
@@ -180,13 +176,13 @@ Status ValidatePageSettings(const PageSettings& settings) {
 }
 
 std::string EncodePageSettings(const PageSettings& settings) {
-  return PagePayload({{"office", settings.office},
-                      {"calls", settings.calls},
-                      {"tenders", settings.tenders},
-                      {"schedules", settings.schedules},
-                      {"stages", settings.stages},
-                      {"zone", settings.zone},
-                      {"hide_names", true}});  // a site on 0.9.0 reads it
+  return JsonLine<nlohmann::json>({{"office", settings.office},
+                                   {"calls", settings.calls},
+                                   {"tenders", settings.tenders},
+                                   {"schedules", settings.schedules},
+                                   {"stages", settings.stages},
+                                   {"zone", settings.zone},
+                                   {"hide_names", true}});  // a site on 0.9.0 reads it
 }
 
 Result<PageSettings> DecodePageSettings(std::string_view payload) {

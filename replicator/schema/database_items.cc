@@ -17,10 +17,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-std::string Dump(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
 // Gives the payload to `read`, which returns a value or says what is wrong.
 template <class Read>
 auto Decode(const Msg& what, std::string_view payload, const Read& read) -> decltype(read(Json())) {
@@ -157,7 +153,7 @@ Result<Lsn> ParseLsn(std::string_view text) {
                 Msg("write e.g. 0/16B3748"));
 }
 
-std::string EncodeTable(const TableShape& table) { return Dump(ShapeJson(table)); }
+std::string EncodeTable(const TableShape& table) { return JsonLine(ShapeJson(table)); }
 
 Result<TableShape> DecodeTable(std::string_view payload) {
   return Decode(Msg("table"), payload, ShapeOfJson);
@@ -169,11 +165,11 @@ std::string EncodeSqlTables(const SqlTables& tables) {
   Json sequences = Json::array();
   for (const auto& [oid, name] : tables.sequences)
     sequences.emplace_back(NameJson(name))["oid"] = oid;
-  return Dump({{"sql", tables.sql},
-               {"database", tables.database},
-               {"tables", tables.tables},
-               {"changed", changed},
-               {"sequences", sequences}});
+  return JsonLine<Json>({{"sql", tables.sql},
+                         {"database", tables.database},
+                         {"tables", tables.tables},
+                         {"changed", changed},
+                         {"sequences", sequences}});
 }
 
 Result<SqlTables> DecodeSqlTables(std::string_view payload) {
@@ -195,7 +191,7 @@ std::string UncopiedItem(const std::string& source) { return kOfficePrefix + sou
 std::string EncodeUncopied(const std::set<TableName>& tables) {
   Json names = Json::array();
   for (const TableName& table : tables) names.push_back(NameJson(table));
-  return Dump({{"tables", names}});
+  return JsonLine<Json>({{"tables", names}});
 }
 
 Result<std::set<TableName>> DecodeUncopied(std::string_view payload) {
@@ -246,7 +242,7 @@ Result<Marker> DecodeMarker(std::string_view payload) {
 }
 
 std::string EncodeSequence(const SequenceState& state) {
-  return Dump({{"last_value", state.last_value}, {"is_called", state.is_called}});
+  return JsonLine<Json>({{"last_value", state.last_value}, {"is_called", state.is_called}});
 }
 
 Result<SequenceState> DecodeSequence(std::string_view payload) {

@@ -35,10 +35,6 @@ bool RisesStrictly(const std::vector<Value>& values) {
   return std::ranges::adjacent_find(values, std::greater_equal<>()) == values.end();
 }
 
-std::string ErasurePayload(const nlohmann::json& json) {
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
 }  // namespace
 
 Status ValidateErasureOrder(const ErasureOrder& order) {
@@ -59,12 +55,12 @@ Status ValidateErasureOrder(const ErasureOrder& order) {
 }
 
 std::string EncodeErasureOrder(const ErasureOrder& order) {
-  return ErasurePayload({{"log_uuid", order.log_uuid},
-                         {"size", order.size},
-                         {"root", ToHex(order.root)},
-                         {"puts", order.puts},
-                         {"sites", order.sites},
-                         {"reason", order.reason}});
+  return JsonLine<nlohmann::json>({{"log_uuid", order.log_uuid},
+                                   {"size", order.size},
+                                   {"root", ToHex(order.root)},
+                                   {"puts", order.puts},
+                                   {"sites", order.sites},
+                                   {"reason", order.reason}});
 }
 
 Result<ErasureOrder> DecodeErasureOrder(std::string_view payload) {
@@ -125,7 +121,7 @@ std::string ErasureTextOfSite(ErasureAct act, const Digest& digest, std::string_
 }
 
 std::string EncodeErasureSeal(const ErasureSeal& seal) {
-  return ErasurePayload(
+  return JsonLine<nlohmann::json>(
       {{"person", seal.person}, {"note", seal.note}, {"signed_order", seal.signed_order}});
 }
 
@@ -146,7 +142,7 @@ Result<ErasureSeal> DecodeErasureSeal(std::string_view payload) {
 }
 
 std::string EncodeErasureCancel(std::string_view reason) {
-  return ErasurePayload({{"reason", reason}});
+  return JsonLine<nlohmann::json>({{"reason", reason}});
 }
 
 }  // namespace kembar

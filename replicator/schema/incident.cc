@@ -26,15 +26,7 @@ constexpr size_t kRegistryEntriesMax = 1'000;
 constexpr size_t kIncidentBytesMax = size_t{16} << 10;
 constexpr int64_t kExpectedSecondsMax = int64_t{366} * 86'400;
 
-std::string IncidentPayload(const IncidentJson& json) {
-  return json.dump(-1, ' ', false, IncidentJson::error_handler_t::replace);
-}
-
 // These return an empty value if the key is missing or has another type.
-std::string IncidentText(const IncidentJson& json, const char* key) {
-  const auto found = json.find(key);
-  return found != json.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
 std::vector<std::string> IncidentTexts(const IncidentJson& json, const char* key) {
   std::vector<std::string> texts;
   if (const auto found = json.find(key); found != json.end()) {
@@ -44,16 +36,12 @@ std::vector<std::string> IncidentTexts(const IncidentJson& json, const char* key
   }
   return texts;
 }
-uint64_t IncidentNumber(const IncidentJson& json, const char* key) {
-  const auto found = json.find(key);
-  return found != json.end() && found->is_number_unsigned() ? found->get<uint64_t>() : 0;
-}
 bool IncidentFlag(const IncidentJson& json, const char* key) {
   const auto found = json.find(key);
   return found != json.end() && found->is_boolean() && found->get<bool>();
 }
 int64_t IncidentTime(const IncidentJson& json, const char* key, int64_t otherwise) {
-  const Result<int64_t> time_us = ParseTime(IncidentText(json, key));
+  const Result<int64_t> time_us = ParseTime(TextAt(json, key));
   return time_us.ok() ? *time_us : otherwise;
 }
 
@@ -63,28 +51,28 @@ Incident DecodeIncident(const std::string& name, const IncidentJson& json, int64
   Incident incident{.id = name.substr(0, slash),
                     .source = name.substr(slash + 1),
                     .time_us = IncidentTime(json, "time", time_us),
-                    .last_good_index = IncidentNumber(json, "last_good_index"),
+                    .last_good_index = NumberAt(json, "last_good_index"),
                     .last_good_time_us = IncidentTime(json, "last_good_time", time_us),
-                    .lost = IncidentNumber(json, "lost"),
-                    .packages = IncidentNumber(json, "packages"),
-                    .held = IncidentNumber(json, "held")};
+                    .lost = NumberAt(json, "lost"),
+                    .packages = NumberAt(json, "packages"),
+                    .held = NumberAt(json, "held")};
   if (uint64_t first = 0; incident.last_good_index == 0) {
     incident.last_good_index = ReadNumber(incident.id, &first) && first > 1 ? first - 1 : 1;
   }
   if (incident.source.starts_with(kDocumentsSources)) incident.kind = IncidentKind::kFilesLost;
   for (size_t i = 0; i < std::size(kIncidentKindNames); ++i) {
-    if (kIncidentKindNames[i] == IncidentText(json, "kind")) {
+    if (kIncidentKindNames[i] == TextAt(json, "kind")) {
       incident.kind = static_cast<IncidentKind>(i);
     }
   }
-  if (const std::string value = IncidentText(json, "value"); IsDecimal(value)) {
+  if (const std::string value = TextAt(json, "value"); IsDecimal(value)) {
     incident.value = value;
   }
   incident.examples = IncidentTexts(json, "examples");
   incident.tables = IncidentTexts(json, "tables");
   incident.folders = IncidentTexts(json, "folders");
   incident.subjects = IncidentTexts(json, "subjects");
-  incident.dsn = IncidentText(json, "dsn");
+  incident.dsn = TextAt(json, "dsn");
   if (const auto rows = json.find("rows"); rows != json.end()) {
     for (const IncidentJson& row : *rows) {
       if (row.is_number_unsigned()) incident.rows.insert(row.get<uint64_t>());
@@ -125,7 +113,7 @@ std::string EncodeIncident(const Incident& incident) {
     json["rows"] = incident.rows;
   }
   if (!incident.folders.empty()) json["folders"] = incident.folders;
-  return IncidentPayload(json);
+  return JsonLine(json);
 }
 
 std::string IncidentEndItem(const Incident& incident) {
@@ -133,7 +121,7 @@ std::string IncidentEndItem(const Incident& incident) {
 }
 
 std::string EncodeIncidentEnd(const IncidentEnd& end) {
-  return IncidentPayload({{"by", end.by}, {"reason", end.reason}});
+  return JsonLine<IncidentJson>({{"by", end.by}, {"reason", end.reason}});
 }
 
 std::string ExpectationItem(const std::string& source) {
@@ -141,25 +129,25 @@ std::string ExpectationItem(const std::string& source) {
 }
 
 std::string EncodeExpectation(int64_t for_s, const std::string& by, const std::string& reason) {
-  return IncidentPayload({{"for_s", for_s}, {"by", by}, {"reason", reason}});
+  return JsonLine<IncidentJson>({{"for_s", for_s}, {"by", by}, {"reason", reason}});
 }
 
 std::string RoutineItem(const std::string& place) { return kRoutinePrefix + place; }
 
 std::string EncodeRoutine(bool accepted, const std::string& reason) {
-  return IncidentPayload({{"accepted", accepted}, {"reason", reason}});
+  return JsonLine<IncidentJson>({{"accepted", accepted}, {"reason", reason}});
 }
 
 std::string EncodeAcceptance(const Acceptance& acceptance) {
   // Without `everywhere`, a warm folder of release 0.9.0 would ask a person again.
-  return IncidentPayload({{"deletions", acceptance.deletions}, {"everywhere", true}});
+  return JsonLine<IncidentJson>({{"deletions", acceptance.deletions}, {"everywhere", true}});
 }
 
 std::string EncodeWatchNote(const WatchNote& note) {
-  return IncidentPayload({{"percent", note.rules.percent},
-                          {"min", note.rules.min},
-                          {"since", note.since},
-                          {"judged", note.judged}});
+  return JsonLine<IncidentJson>({{"percent", note.rules.percent},
+                                 {"min", note.rules.min},
+                                 {"since", note.since},
+                                 {"judged", note.judged}});
 }
 
 void IncidentRegistry::Take(std::string_view item, std::string_view payload, uint64_t index,
@@ -177,22 +165,22 @@ void IncidentRegistry::Take(std::string_view item, std::string_view payload, uin
     // Readers walk back from that record, so it must be one that the log has.
     incident.last_good_index = std::min(incident.last_good_index, index);
   } else if (item.starts_with(kIncidentEndPrefix)) {
-    const bool closed = !IncidentText(json, "by").empty();
-    ends_[name] = {closed ? AuthorName(source) : "", IncidentText(json, "reason"), index, time_us};
+    const bool closed = !TextAt(json, "by").empty();
+    ends_[name] = {closed ? AuthorName(source) : "", TextAt(json, "reason"), index, time_us};
   } else if (item.starts_with(kIncidentExpectPrefix)) {
     const auto for_s = static_cast<int64_t>(
-        std::min(IncidentNumber(json, "for_s"), static_cast<uint64_t>(kExpectedSecondsMax)));
+        std::min(NumberAt(json, "for_s"), static_cast<uint64_t>(kExpectedSecondsMax)));
     expected_[name] = {time_us, time_us + for_s * 1'000'000};
   } else if (item.starts_with(kIncidentAcceptPrefix)) {
-    accepted_[name] = {IncidentNumber(json, "deletions"), index, IncidentFlag(json, "left_out")};
+    accepted_[name] = {NumberAt(json, "deletions"), index, IncidentFlag(json, "left_out")};
   } else if (item.starts_with(kRoutinePrefix)) {
     routines_.erase(name);
     if (IncidentFlag(json, "accepted")) routines_.insert(name);
   } else if (item.starts_with(kIncidentWatchPrefix)) {
-    watched_[name] = {{std::clamp<uint64_t>(IncidentNumber(json, "percent"), 1, 100),
-                       std::max<uint64_t>(IncidentNumber(json, "min"), 1)},
-                      IncidentNumber(json, "since"),
-                      IncidentNumber(json, "judged")};
+    watched_[name] = {{std::clamp<uint64_t>(NumberAt(json, "percent"), 1, 100),
+                       std::max<uint64_t>(NumberAt(json, "min"), 1)},
+                      NumberAt(json, "since"),
+                      NumberAt(json, "judged")};
   }
   KeepFew();
 }

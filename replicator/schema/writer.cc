@@ -17,20 +17,6 @@ constexpr int64_t kMoveLastsUs = 7 * kDayUs;
 constexpr std::string_view kWriterItemWords[] = {"claim", "reply", "question", "flush",
                                                  "stop",  "move",  "fill"};
 
-std::string DumpWriterJson(const WriterJson& json) {
-  return json.dump(-1, ' ', false, WriterJson::error_handler_t::replace);
-}
-
-std::string WriterText(const WriterJson& json, const char* key) {
-  const auto found = json.find(key);
-  return found != json.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
-uint64_t WriterNumber(const WriterJson& json, const char* key) {
-  const auto found = json.find(key);
-  return found != json.end() && found->is_number_unsigned() ? found->get<uint64_t>() : 0;
-}
-
 WriterJson WriterInstanceJson(const WriterInstance& instance) {
   return {{"host", instance.host},   {"machine", instance.machine}, {"system", instance.system},
           {"place", instance.place}, {"object", instance.object},   {"run", instance.run},
@@ -40,23 +26,23 @@ WriterJson WriterInstanceJson(const WriterInstance& instance) {
 WriterInstance WriterInstanceIn(const WriterJson& claim, const char* key) {
   const auto found = claim.find(key);
   if (found == claim.end()) return {};
-  return {.host = WriterText(*found, "host"),
-          .machine = WriterText(*found, "machine"),
-          .system = WriterText(*found, "system"),
-          .place = WriterText(*found, "place"),
-          .object = WriterText(*found, "object"),
-          .run = WriterText(*found, "run"),
-          .pid = static_cast<int64_t>(WriterNumber(*found, "pid"))};
+  return {.host = TextAt(*found, "host"),
+          .machine = TextAt(*found, "machine"),
+          .system = TextAt(*found, "system"),
+          .place = TextAt(*found, "place"),
+          .object = TextAt(*found, "object"),
+          .run = TextAt(*found, "run"),
+          .pid = static_cast<int64_t>(NumberAt(*found, "pid"))};
 }
 
 FileFill FileFillIn(const WriterJson& json, uint64_t index, int64_t time_us) {
-  const Result<int64_t> begun_us = ParseTime(WriterText(json, "begun"));
-  return {.mark = WriterText(json, "mark"),
-          .site = WriterText(json, "site"),
-          .restored = WriterNumber(json, "restored"),
-          .files = WriterNumber(json, "files"),
-          .owner = WriterText(json, "owner"),
-          .usual_owner = WriterText(json, "usual_owner"),
+  const Result<int64_t> begun_us = ParseTime(TextAt(json, "begun"));
+  return {.mark = TextAt(json, "mark"),
+          .site = TextAt(json, "site"),
+          .restored = NumberAt(json, "restored"),
+          .files = NumberAt(json, "files"),
+          .owner = TextAt(json, "owner"),
+          .usual_owner = TextAt(json, "usual_owner"),
           .begun_us = begun_us.ok() ? *begun_us : time_us,
           .ended = json.contains("ended"),
           .index = index,
@@ -99,20 +85,20 @@ std::string EncodeWriterClaim(const WriterClaim& claim) {
   if (!claim.former.machine.empty()) json["former"] = WriterInstanceJson(claim.former);
   if (claim.astray) json["astray"] = true;
   if (claim.plain_move_us != 0) json["plain_move_us"] = claim.plain_move_us;
-  return DumpWriterJson(json);
+  return JsonLine(json);
 }
 
 WriterClaim DecodeWriterClaim(std::string_view payload) {
   const WriterJson json = ParseJson<WriterJson>(payload);
-  return {WriterText(json, "id"), WriterInstanceIn(json, "seat"), WriterInstanceIn(json, "former"),
-          json.contains("astray"), static_cast<int64_t>(WriterNumber(json, "plain_move_us"))};
+  return {TextAt(json, "id"), WriterInstanceIn(json, "seat"), WriterInstanceIn(json, "former"),
+          json.contains("astray"), static_cast<int64_t>(NumberAt(json, "plain_move_us"))};
 }
 
 std::string EncodeWriterOrder(const WriterOrder& order) {
   WriterJson json = {{"of", order.of}, {"host", order.host}};
   if (order.initial_sync_lost) json["first_copy_lost"] = true;
   if (!order.mark.empty()) json["mark"] = order.mark;
-  return DumpWriterJson(json);
+  return JsonLine(json);
 }
 
 std::string EncodeFileFill(const FileFill& fill) {
@@ -120,7 +106,7 @@ std::string EncodeFileFill(const FileFill& fill) {
                      {"restored", fill.restored}, {"files", fill.files},
                      {"owner", fill.owner},       {"usual_owner", fill.usual_owner}};
   if (fill.ended) json.update({{"begun", JsonTime(fill.begun_us)}, {"ended", true}});
-  return DumpWriterJson(json);
+  return JsonLine(json);
 }
 
 std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note) {
@@ -129,23 +115,23 @@ std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note) {
   if (note.site.empty()) json["plain"] = true;
   if (note.until_us) json["until"] = *note.until_us == 0 ? "" : JsonTime(*note.until_us);
   if (note.retires) json["retires"] = true;
-  return DumpWriterJson(json);
+  return JsonLine(json);
 }
 
 TakeoverNote TakeoverNoteIn(std::string_view order) {
   const auto json = ParseJson<WriterJson>(order);
-  TakeoverNote note{WriterText(json, "site")};
-  const Result<int64_t> until_us = ParseTime(WriterText(json, "until"));
+  TakeoverNote note{TextAt(json, "site")};
+  const Result<int64_t> until_us = ParseTime(TextAt(json, "until"));
   if (json.contains("until")) note.until_us = until_us.ok() ? *until_us : 0;
   note.retires = json.contains("retires");
   return note;
 }
 
 std::string EncodeWriterReply(const WriterReply& reply) {
-  return DumpWriterJson({{"question", reply.question},
-                         {"flush", reply.flush},
-                         {"left", reply.left},
-                         {"stop", reply.stop}});
+  return JsonLine<WriterJson>({{"question", reply.question},
+                               {"flush", reply.flush},
+                               {"left", reply.left},
+                               {"stop", reply.stop}});
 }
 
 void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t index,
@@ -156,13 +142,13 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
   };
   const WriterJson json = ParseJson<WriterJson>(payload);
   const WriterOrder order{
-      WriterText(json, "of"),           WriterText(json, "host"), time_us,
-      json.contains("first_copy_lost"), json.contains("plain"),   WriterText(json, "mark")};
+      TextAt(json, "of"),     TextAt(json, "host"), time_us, json.contains("first_copy_lost"),
+      json.contains("plain"), TextAt(json, "mark")};
   if (is(WriterItem::kClaim)) {
     claim = DecodeWriterClaim(payload);
   } else if (is(WriterItem::kReply)) {
-    reply = {WriterNumber(json, "question"), WriterNumber(json, "flush"),
-             WriterNumber(json, "left"), WriterNumber(json, "stop")};
+    reply = {NumberAt(json, "question"), NumberAt(json, "flush"), NumberAt(json, "left"),
+             NumberAt(json, "stop")};
     reply_index = index;
   } else if (is(WriterItem::kQuestion)) {
     question_index = index;

@@ -18,10 +18,6 @@ using HistoryJson = nlohmann::json;
 constexpr size_t kLateNamesMax = 20, kLatePackagesWithNames = 200;
 constexpr size_t kRecordedMissingNamesMax = 4'000;
 
-std::string DumpHistoryJson(const HistoryJson& json) {
-  return json.dump(-1, ' ', false, HistoryJson::error_handler_t::replace);
-}
-
 RecordedLoss RecordedLossIn(const HistoryJson& json) {
   const auto count = [&json](const char* key) {
     return json.at(key).is_number_unsigned() ? std::optional(json.at(key).get<uint64_t>())
@@ -117,7 +113,7 @@ std::string TakeoverRecord::Encode() const {
                               {"packages", loss.packages},
                               {"accepted_by", loss.accepted_by}});
   }
-  return DumpHistoryJson(json);
+  return JsonLine(json);
 }
 
 void LateFind::Add(const std::string& package, bool is_file, const std::string& name) {
@@ -150,7 +146,7 @@ std::string LateFind::Encode() const {
     json["packages"].push_back(
         {{"package", package}, {"rows", late.rows}, {"files", late.files}, {"names", late.names}});
   }
-  return DumpHistoryJson(json);
+  return JsonLine(json);
 }
 
 void TakeoverHistory::Take(std::string_view item, std::string_view payload, int64_t time_us,

@@ -97,10 +97,6 @@ OfficeJson KeysAsJson(const CarriedKeys& keys) {
   return json;
 }
 
-std::string DumpOffice(const OfficeJson& json) {
-  return json.dump(-1, ' ', false, OfficeJson::error_handler_t::replace);
-}
-
 // Returns null if there is no such field.
 const OfficeJson& FieldIn(const OfficeJson& json, std::string_view name) {
   static const OfficeJson none;
@@ -174,7 +170,7 @@ std::string EncodeOffice(const DatabaseOffice& office) {
   if (!office.excluded.empty()) json["excluded"] = office.excluded;
   if (!office.standby_names.empty()) json["standby_names"] = office.standby_names;
   if (!office.zone.empty()) json["zone"] = office.zone;
-  return DumpOffice(json);
+  return JsonLine(json);
 }
 
 DatabaseOffice DecodeDatabaseOffice(std::string_view payload) {
@@ -204,7 +200,7 @@ DatabaseOffice DecodeDatabaseOffice(std::string_view payload) {
 }
 
 std::string EncodeOffice(const DocumentsOffice& office) {
-  return DumpOffice(
+  return JsonLine<OfficeJson>(
       {{"dir", office.dir}, {"mapping", office.mapping}, {"keys", KeysAsJson(office.keys)}});
 }
 
@@ -216,7 +212,7 @@ DocumentsOffice DecodeDocumentsOffice(std::string_view payload) {
 std::string EncodeObjectOwners(const ObjectOwners& owners) {
   OfficeJson others = OfficeJson::object();
   for (const auto& [oid, role] : owners.others) others[std::to_string(oid)] = role;
-  return DumpOffice({{"usual", owners.usual}, {"others", std::move(others)}});
+  return JsonLine<OfficeJson>({{"usual", owners.usual}, {"others", std::move(others)}});
 }
 
 ObjectOwners DecodeObjectOwners(std::string_view payload) {
