@@ -441,10 +441,6 @@ DatabaseRescue& BlobStore::files() const { return *parts_->files; }
 
 void BlobStore::NoteAsks(const std::string& log, bool on) { parts_->collector->NoteAsks(log, on); }
 
-Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> digests) {
-  return parts_->collector->NoteAsked(log, digests, {});
-}
-
 Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> digests,
                             const blob::UploadClaim& claim) {
   if (claim.uploader != kCarrier) return parts_->collector->NoteAsked(log, digests, claim);

@@ -130,7 +130,6 @@ class BlobStore {
   // CollectUnnamed for another week. While NoteAsks is on, it also keeps them from DeleteErased,
   // until a newer record names them or a week has passed.
   void NoteAsks(const std::string& log, bool on);
-  Status NoteAsked(const std::string& log, std::span<const Digest> digests);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests,
                    const blob::UploadClaim& claim);
   // NoteAsked and Put in one.

@@ -394,9 +394,9 @@ TEST_F(BlobPacksTest, AReleaseKeepsWhatAnotherRecordOrAnUploadNeeds) {
   const std::vector<Digest> one = {Sha256({ChunkOf(1)})}, two = {Sha256({ChunkOf(2)})};
   const std::vector<Digest> three = {Sha256({ChunkOf(3)})};
   ASSERT_OK(store_->SaveLedger("log", {.position = {.index = 2}, .documents = {{2, one}}}));
-  ASSERT_OK(store_->NoteAsked("log", three));  // no erasure is open yet
+  ASSERT_OK(store_->NoteAsked("log", three, {}));  // no erasure is open yet
   store_->NoteAsks("log", true);
-  ASSERT_OK(store_->NoteAsked("log", two));
+  ASSERT_OK(store_->NoteAsked("log", two, {}));
   Crash();
   Erase({0, 1, 2, 3});
   Settle();
@@ -412,7 +412,7 @@ TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItWasRepairedMeanwhile) 
   Fill(2);
   Name({0, 1});
   store_->NoteAsks("log", true);
-  ASSERT_OK(store_->NoteAsked("log", std::vector{Sha256({ChunkOf(0)})}));
+  ASSERT_OK(store_->NoteAsked("log", std::vector{Sha256({ChunkOf(0)})}, {}));
   FlipInChunk(dir_, ChunkOf(0), 9);
   FlipInChunk(dir_, ChunkOf(1), 9);
   ASSERT_EQ(Held(2), "!!");
@@ -426,7 +426,7 @@ TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItCameAfterTheQuestion) 
   Fill(1);
   Name({0, 1});
   store_->NoteAsks("log", true);
-  ASSERT_OK(store_->NoteAsked("log", std::vector{Sha256({ChunkOf(1)})}));
+  ASSERT_OK(store_->NoteAsked("log", std::vector{Sha256({ChunkOf(1)})}, {}));
   ASSERT_OK(Put(1));
   Erase({0, 1});
   EXPECT_EQ(Held(2), "-h");
@@ -436,7 +436,7 @@ TEST_F(BlobPacksTest, OnlyARecordAfterTheOrderEndsTheWaitOfAnUpload) {
   Fill(3);
   const Digest waits = Sha256({ChunkOf(0)}), recorded = Sha256({ChunkOf(1)});
   store_->NoteAsks("log", true);
-  ASSERT_OK(store_->NoteAsked("log", std::vector{waits, recorded}));
+  ASSERT_OK(store_->NoteAsked("log", std::vector{waits, recorded}, {}));
   const LedgerStep step{.position = {.index = 2},
                         .documents = {{1, {waits, Sha256({ChunkOf(2)})}}, {2, {recorded}}}};
   ASSERT_OK(store_->SaveLedger("log", step, /*ordered_to=*/1));

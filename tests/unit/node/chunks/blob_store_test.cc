@@ -258,7 +258,7 @@ TEST_F(BlobStoreTest, AChunkThatIsAskedForOrSparedWaitsAnotherWeek) {
     }
   });
   auto store = Open();
-  ASSERT_FINE(store->NoteAsked("log", std::vector{digests[0]}));
+  ASSERT_FINE(store->NoteAsked("log", std::vector{digests[0]}, {}));
   ASSERT_FINE(store->CollectUnnamed("log", WallUs(), [&](std::set<Digest>* chunks) {
     chunks->erase(digests[1]);
     return Status();

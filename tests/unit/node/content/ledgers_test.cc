@@ -384,7 +384,7 @@ TEST_F(LedgersCollectTest, TheContentOfARecordThatWaitsForAMirrorStays) {
 TEST_F(LedgersCollectTest, WhatOneUploaderHasGivenUpGoesWithoutTheWeek) {
   const std::vector<std::string_view> sent = {"dump", "shared", "kept", "forgotten"};
   ASSERT_OK(blobs_->PutAsked("log", sent, {7, 1, 0}));
-  ASSERT_OK(blobs_->NoteAsked("log", std::vector{Sha256({"shared"})}));
+  ASSERT_OK(blobs_->NoteAsked("log", std::vector{Sha256({"shared"})}, {}));
   const uint64_t epoch = node_.store.Recover("log")->history.LastEpoch();
   blobs_->Abandon({"log", {7, 1, 1}, {Sha256({"kept"})}, epoch, committed_});
   ledgers_->CollectGivenUp(WallUs() + kDayUs);
