@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 import spse_workload
-from cluster import die_with_parent, main, program, say, wait_for
+from cluster import die_with_parent, main, program, run, say, wait_for
 from pg_case import DATABASE, SLOT, CaptureTest
 from pg_session import ask, open_session
 
@@ -28,6 +28,15 @@ class BadInput(CaptureTest):
 
     def nothing_written(self, cluster):
         self.assertEqual([r["item"] for r in cluster.records() if r["source"]], [])
+
+    def test_a_removal_needs_the_guard_only_if_its_role_exists(self):
+        cluster, server = self.start_cluster("tebo", "jambi"), self.small()
+        agent = self.make_agent(cluster, server, mapping="")
+        agent.write_config(cluster, server.dsn(DATABASE, user="penjaga"))
+        removal = (program("kembar-agent"), "--config", agent.config_path, "--removal", "release")
+        self.assertEqual(run(*removal).code, 0)
+        server.sql(DATABASE, "CREATE ROLE penjaga NOLOGIN")
+        self.assertIn("needs its guard", run(*removal).err)
 
     def test_server_and_configuration(self):
         cluster = self.start_cluster("tebo", "jambi")

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "node/service/log.h"
 #include "node/service/users.h"
@@ -11,6 +12,7 @@
 #include "tools/agent/postgres/server/guard.h"
 #include "tools/common/client/deadline.h"
 #include "tools/common/postgres/access_facts.h"
+#include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/ownership.h"
 #include "tools/common/postgres/publication_note.h"
 
@@ -66,8 +68,6 @@ Status RemovalStep(const common::PostgresConfig& source, const std::string& file
   const Status entered = guard_connection.Ask([](postgres::Connection*) { return Status(); });
   postgres::Connection* const connection = guard_connection.connection();
   if (!entered.ok() && !detaches) return {};
-  // `init` writes the configuration, and only `protect` makes the role.
-  if (entered.message().find("role \"kembar\" does not exist") != std::string::npos) return {};
   const auto must_stay = [&](const Status& why) {
     return why.Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
         .WithHint(why.code() == Code::kUnavailable
@@ -102,6 +102,25 @@ Status RemovalStep(const common::PostgresConfig& source, const std::string& file
   }
 }
 
+// `init` writes the configuration, and only `protect` makes the role. A refused login does not tell
+// that from a role that may not log in, so the server's owner asks. False: it is not known either.
+bool LacksRole(const std::string& dsn) {
+  postgres::DsnKeywords keywords = postgres::KeywordsOf(dsn);
+  const std::string role = std::exchange(keywords["user"], "postgres");
+  bool lacks = false;
+  const auto ask = [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto server,
+                     postgres::Connection::Open({.dsn = postgres::DsnOfKeywords(keywords)}));
+    ASSIGN_OR_RETURN(const postgres::Value found,
+                     server->QueryValue("SELECT 1 FROM pg_roles WHERE rolname = $1",
+                                        {role.empty() ? kServiceUserName : role}));
+    lacks = !found;
+    return {};
+  };
+  const std::optional<SystemUser> owner = FindUser("postgres");
+  return owner && AsUser(*owner, ask).ok() && lacks;
+}
+
 }  // namespace
 
 Status PrepareRemoval(const common::AgentConfig& config, const std::string& file,
@@ -113,7 +132,8 @@ Status PrepareRemoval(const common::AgentConfig& config, const std::string& file
   const auto work = [&] { return RemovalStep(*config.postgres, file, step == "release"); };
   // PostgreSQL knows the agent by the name of its user.
   const std::optional<SystemUser> user = ServiceUser();
-  return user ? AsUser(*user, work) : work();
+  const Status done = user ? AsUser(*user, work) : work();
+  return !done.ok() && LacksRole(config.postgres->dsn) ? Status() : done;
 }
 
 }  // namespace kembar::agent
