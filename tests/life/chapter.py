@@ -111,9 +111,9 @@ class Chapter:
         finally:
             self.diary.done = time.time()
 
-    async def await_moment(self, after=0):
+    async def await_moment(self):
         """Waits until the moment has passed all that was done. The wait goes on while files cross the line."""
-        done, line = max(self.diary.done, self.diary.opened, after), self.world.line
+        done, line = max(self.diary.done, self.diary.opened), self.world.line
         for _ in range(5):
             carried = line.backward.bytes
             with contextlib.suppress(TimeoutError):

@@ -108,7 +108,7 @@ class Life:
                 await chapter.work(self.plan.in_jambi)
                 await asyncio.to_thread(self.world.cluster.start, "tebo")
                 await self._leave(self.world.tebo)
-                await chapter.await_moment(after=time.time())  # `source leave` may have recorded late data
+                await chapter.await_moment()
                 await self.keyboard.type("acknowledge", "tebo", "--reason", "the takeover is known")
                 await chapter.room.cancel_unsigned()
             await chapter.rest()

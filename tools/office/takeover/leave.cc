@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "node/service/clock.h"
 #include "node/service/files.h"
@@ -67,6 +68,32 @@ bool HasChangedSince(const std::string& path, int64_t time_us) {
   struct stat facts{};
   return ::stat(path.c_str(), &facts) == 0 &&
          facts.st_ctim.tv_sec * 1'000'000 + facts.st_ctim.tv_nsec / 1'000 > time_us;
+}
+
+// The keys of the alarms about late data, as the nodes raise them now.
+std::set<std::string> LateDataAlarms(const client::Cluster& cluster) {
+  std::set<std::string> keys;
+  for (const client::NodeView& node : cluster.nodes()) {
+    const client::NodeView now = node.reachable ? cluster.Ask(node.name) : node;
+    for (const v1::Alarm& alarm : now.status.alarms()) {
+      if (alarm.id() == InfoOf(Condition::kQuarantine).id) keys.insert(alarm.key());
+    }
+  }
+  return keys;
+}
+
+// A node raises its alarm a moment after the record, and the next `acknowledge` must find it.
+Result<TakeoverHistory> ExamineAndAwaitAlarm(const client::LogHandle& handle,
+                                             const OldPlaces& places) {
+  const std::set<std::string> known = LateDataAlarms(*handle.cluster());
+  ASSIGN_OR_RETURN(TakeoverHistory late, ExamineOldPlaces(handle, places));
+  const auto has_data = [](const auto& one) { return one.second.Amount() > 0; };
+  if (std::ranges::none_of(late.finds, has_data)) return late;
+  const client::Deadline give_up = client::Deadline::After(client::Millis(2'000));
+  for (client::Backoff backoff; LateDataAlarms(*handle.cluster()) == known;) {
+    if (!backoff.Wait(give_up)) break;
+  }
+  return late;
 }
 
 }  // namespace
@@ -276,7 +303,7 @@ Result<LeaveResult> LeaveSources(const client::LogHandle& handle, const std::str
   // After a planned move, the old server does not know the certificate of its successor.
   const client::NodeView* const node = site.empty() ? nullptr : of_agent.cluster()->Find(site);
   places.has_node = node == nullptr || node->error.cause() != Cause::kMisfit;
-  ASSIGN_OR_RETURN(left.late, ExamineOldPlaces(of_agent, places));
+  ASSIGN_OR_RETURN(left.late, ExamineAndAwaitAlarm(of_agent, places));
   if (connection) {
     const std::string slot = file.config.postgres->slot;
     ASSIGN_OR_RETURN(const bool dropped, postgres::DropSlot(connection.get(), slot, {slot},
