@@ -24,6 +24,26 @@ def with_clock(offset):
     return ["env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME={offset}"]
 
 
+def timers_ahead_by(seconds):
+    """The source of a library that is preloaded before libfaketime. gRPC's timers give the kernel a time of day through
+    syscall(), which libfaketime does not see. Without this, each of them would fire so many seconds late."""
+    return """#include <dlfcn.h>
+#include <linux/futex.h>
+#include <sys/syscall.h>
+#include <time.h>
+extern "C" long syscall(long number, long a, long b, long c, long d, long e, long f) {
+  const auto real = (decltype(&syscall))dlsym(RTLD_NEXT, "syscall");
+  timespec until;
+  if (number == SYS_futex && (b & FUTEX_CLOCK_REALTIME) && d != 0) {
+    until = *(timespec*)d;
+    until.tv_sec -= AHEAD;
+    d = (long)&until;
+  }
+  return real(number, a, b, c, d, e, f);
+}
+""".replace("AHEAD", str(seconds))
+
+
 class Faults:
     def __init__(self, world):
         self.world, self.rng = world, world.rng

@@ -23,7 +23,7 @@ import tempfile
 import time
 import unittest
 
-from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_sums
+from application import DATABASE, UPLOADS, Application, file_sums, row_sums
 from cluster import BIN, SOURCE, Awaited, die_with_parent, run, wait_for
 from guide import Reader, install_command, receivers_of
 from printed import INSTALL, printed
@@ -227,7 +227,7 @@ class OfficeTest(unittest.TestCase):
 
     def let_it_work(self):
         """Waits until the application has done each kind of its work once more."""
-        rounds, uploads = self.application.rounds + len(SELDOM), self.application.uploads + 1
+        rounds, uploads = self.application.rounds + len(self.application.seldom), self.application.uploads + 1
         wait_for("the application to work", lambda: self.application.faults or (
             self.application.rounds > rounds and self.application.uploads > uploads), 120, poll_s=0.5)
         self.assert_unharmed()

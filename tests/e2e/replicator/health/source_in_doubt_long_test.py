@@ -9,7 +9,7 @@ import os
 import shutil
 import time
 
-from chaos_faults import FAKETIME
+from chaos_faults import FAKETIME, timers_ahead_by
 from cluster import main, wait_for
 from doubt_case import ALARM, DoubtCase
 from notify_case import NotifyCase, Webhook, webhook_to
@@ -17,23 +17,6 @@ from takeover_case import TakeoverCase
 from waits import seconds_of, wait_alarm, wait_recovery_point, wait_reports
 
 PAST_THE_ALARM_S = 40
-# gRPC's timers give the kernel a time of day through syscall(), which libfaketime does not see. Without this library,
-# each of them would fire four days late.
-TIMERS = """#include <dlfcn.h>
-#include <linux/futex.h>
-#include <sys/syscall.h>
-#include <time.h>
-extern "C" long syscall(long number, long a, long b, long c, long d, long e, long f) {
-  const auto real = (decltype(&syscall))dlsym(RTLD_NEXT, "syscall");
-  timespec until;
-  if (number == SYS_futex && (b & FUTEX_CLOCK_REALTIME) && d != 0) {
-    until = *(timespec*)d;
-    until.tv_sec -= 4 * 86400;
-    d = (long)&until;
-  }
-  return real(number, a, b, c, d, e, f);
-}
-"""
 
 
 class DoubtTest(DoubtCase, NotifyCase):
@@ -108,7 +91,7 @@ class DoubtTest(DoubtCase, NotifyCase):
         self.assertRegex(self.cluster["jambi"].get("/?lang=en")[1], r"database: last write \d")
         self.assertEqual(self.said("notes", "spse-silent"), [])
 
-        later = {"LD_PRELOAD": f"{self.preloaded(TIMERS)['LD_PRELOAD']} {FAKETIME}", "FAKETIME": "+4d",
+        later = {"LD_PRELOAD": f"{self.preloaded(timers_ahead_by(4 * 86400))['LD_PRELOAD']} {FAKETIME}", "FAKETIME": "+4d",
                  "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
         for daemon in (self.agent, *self.cluster):
             daemon.terminate()
