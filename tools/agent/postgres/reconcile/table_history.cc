@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <set>
 
-#include "replicator/base/decimal.h"
 #include "replicator/schema/row_fit.h"
 
 namespace kembar::agent {
