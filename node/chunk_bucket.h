@@ -5,7 +5,6 @@
 // Thread-safety: Open, Start and Stop by one thread; the other methods from any thread.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>

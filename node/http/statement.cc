@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/http/statement.h"
 
-#include <algorithm>
 #include <format>
 
 #include "node/http/html.h"

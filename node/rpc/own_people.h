@@ -4,8 +4,6 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include <string>
-
 #include "node/connection/credentials.h"
 #include "node/rpc/gate.h"
 

@@ -6,7 +6,6 @@
 // Pure.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 

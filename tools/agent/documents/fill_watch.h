@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "replicator/health/evidence/pace.h"
 #include "replicator/health/evidence/reports.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/client/hub_nodes.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 

@@ -3,7 +3,6 @@
 
 #include <openssl/evp.h>
 
-#include <string>
 #include <utility>
 
 namespace kembar::files {

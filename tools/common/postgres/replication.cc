@@ -7,7 +7,6 @@
 
 #include <array>
 #include <cerrno>
-#include <cstring>
 
 #include "node/service/clock.h"
 #include "replicator/base/bytes.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/move/difference.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <vector>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/takeover/old_places.h"
 
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>

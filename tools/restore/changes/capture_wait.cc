@@ -2,7 +2,6 @@
 #include "tools/restore/changes/capture_wait.h"
 
 #include <optional>
-#include <string>
 
 #include "tools/common/client/writer_gate.h"
 #include "tools/common/target/database.h"

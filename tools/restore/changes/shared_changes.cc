@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <utility>
 
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/changes/undo_check.h"
 
-#include <algorithm>
-
 #include "replicator/log/record.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/files/fetch.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/repair/repair_writer.h"
 
-#include <algorithm>
 #include <map>
 #include <ranges>
 #include <set>

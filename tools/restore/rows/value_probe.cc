@@ -2,8 +2,6 @@
 #include "tools/restore/rows/value_probe.h"
 #include "tools/restore/rows/schema_objects.h"
 
-#include <algorithm>
-
 namespace kembar::restore {
 namespace {
 

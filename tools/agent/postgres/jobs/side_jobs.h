@@ -7,7 +7,6 @@
 
 #include <array>
 #include <cstdint>
-#include <string>
 
 #include "replicator/base/status.h"
 #include "tools/common/settings/agent_config.h"
