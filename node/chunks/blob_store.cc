@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
-#include <optional>
 
 #include "node/chunks/chunk_checks.h"
 #include "node/chunks/chunk_index.h"

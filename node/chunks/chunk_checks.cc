@@ -2,11 +2,9 @@
 #include "node/chunks/chunk_checks.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 
 #include "node/chunks/local_packs.h"
-#include "node/chunks/pack_format.h"
 #include "node/service/log.h"
 #include "node/store/format.h"
 

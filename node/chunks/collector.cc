@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
-#include <set>
 
 #include "node/chunks/saved_ledgers.h"
 #include "node/service/clock.h"

@@ -5,7 +5,6 @@
 #include <iterator>
 #include <ranges>
 #include <set>
-#include <vector>
 
 #include "node/chunks/local_packs.h"
 #include "node/service/log.h"

@@ -20,7 +20,6 @@
 #include <condition_variable>
 #include <cstdlib>
 #include <ctime>
-#include <map>
 #include <mutex>
 #include <set>
 #include <thread>

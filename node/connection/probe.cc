@@ -18,7 +18,6 @@
 #include <string_view>
 #include <utility>
 
-#include "node/connection/credentials.h"
 #include "node/service/clock.h"
 #include "node/service/errno_cause.h"
 #include "node/service/fd.h"

@@ -7,7 +7,6 @@
 
 #include <array>
 #include <ctime>
-#include <memory>
 
 #include "node/service/clock.h"
 #include "node/service/config_file.h"

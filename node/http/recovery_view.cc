@@ -8,7 +8,6 @@
 #include "node/service/log.h"
 #include "replicator/content/local_log_history.h"
 #include "replicator/log/record.h"
-#include "replicator/plan/find_account.h"
 
 namespace kembar {
 namespace {

@@ -2,7 +2,6 @@
 #include "node/http/sessions.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/repair/verify.h"
 
-#include <functional>
 #include <map>
 #include <utility>
 

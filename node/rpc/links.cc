@@ -14,7 +14,6 @@
 #include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "proto/wire/release.h"
-#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/awaiting.h"
 
-#include <utility>
-
 namespace kembar {
 namespace {
 

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include <cerrno>
-#include <map>
 #include <utility>
 
 #include "node/service/files.h"

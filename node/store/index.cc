@@ -5,7 +5,6 @@
 #include <rocksdb/sst_file_writer.h>
 
 #include <algorithm>
-#include <optional>
 #include <vector>
 
 #include "node/store/index_scan.h"

@@ -16,15 +16,12 @@
 #include <utility>
 
 #include "node/service/fd.h"
-#include "node/service/files.h"
 #include "node/service/log.h"
-#include "node/service/mutex.h"
 #include "node/service/program.h"
 #include "node/store/cut_files.h"
 #include "node/store/format.h"
 #include "node/store/small_file.h"
 #include "node/store/table_layout.h"
-#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {

@@ -9,7 +9,6 @@
 #include "node/store/index.h"
 #include "node/store/log_scan.h"
 #include "node/store/rescue.h"
-#include "replicator/base/cause.h"
 #include "replicator/base/decimal.h"
 
 namespace kembar {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/base/bytes.h"
 
-#include <bit>
-
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 

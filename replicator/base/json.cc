@@ -2,7 +2,6 @@
 #include "replicator/base/json.h"
 
 #include <algorithm>
-#include <string>
 #include <type_traits>
 #include <vector>
 

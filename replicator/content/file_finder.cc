@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <ranges>
 #include <tuple>
-#include <utility>
 
 #include "replicator/content/earlier_versions.h"
 #include "replicator/content/record_or_empty.h"

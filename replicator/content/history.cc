@@ -2,7 +2,6 @@
 #include "replicator/content/history.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <utility>
 

@@ -2,11 +2,8 @@
 #include "replicator/plan/find_account.h"
 
 #include <algorithm>
-#include <map>
-#include <optional>
 #include <ranges>
 #include <set>
-#include <string>
 #include <string_view>
 #include <utility>
 

@@ -3,7 +3,6 @@
 
 #include <map>
 #include <set>
-#include <string>
 
 #include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"

@@ -2,9 +2,6 @@
 #include "replicator/plan/shortfall.h"
 
 #include <algorithm>
-#include <map>
-#include <optional>
-#include <set>
 #include <utility>
 
 #include "replicator/log/record.h"

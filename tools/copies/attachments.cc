@@ -12,7 +12,6 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/client/log_handle.h"
-#include "tools/common/files/tree.h"
 #include "tools/common/json/json.h"
 #include "tools/common/mapping/path_pattern.h"
 #include "tools/copies/import/text.h"

@@ -8,7 +8,6 @@
 #include <sstream>
 
 #include "node/service/config_file.h"
-#include "replicator/base/config_text.h"
 #include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"

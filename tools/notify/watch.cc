@@ -16,7 +16,6 @@
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/package_labels.h"
 #include "tools/common/history/drills.h"
-#include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/notify/hub_watch.h"
 

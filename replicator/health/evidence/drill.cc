@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/json.h"
-#include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
 namespace kembar {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <ranges>
 #include <set>
-#include <string>
 
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"

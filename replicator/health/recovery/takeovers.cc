@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "replicator/base/json.h"
-#include "replicator/base/time.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/authors.h"
 #include "replicator/text/texts.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/documents/candidates.h"
 
-#include <algorithm>
 #include <iterator>
 #include <utility>
 

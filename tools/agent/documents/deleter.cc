@@ -2,7 +2,6 @@
 #include "tools/agent/documents/deleter.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"

@@ -5,13 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cerrno>
 #include <ctime>
 #include <functional>
 #include <memory>
 #include <thread>
-#include <utility>
 
 #include "node/service/listener.h"
 #include "tools/common/files/canary.h"

@@ -2,9 +2,7 @@
 #include "tools/agent/documents/source.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
-#include <optional>
 #include <set>
 #include <utility>
 

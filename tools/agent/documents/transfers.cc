@@ -2,7 +2,6 @@
 #include "tools/agent/documents/transfers.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "node/service/clock.h"
 #include "replicator/log/record.h"

@@ -2,7 +2,6 @@
 #include "tools/common/client/erased_contents.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 

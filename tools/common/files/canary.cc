@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "node/service/clock.h"
 #include "replicator/base/cause.h"
 
 namespace kembar::files {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <set>
 
 #include "node/service/clock.h"
 #include "replicator/schema/percent.h"

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <sstream>
 #include <tuple>
-#include <utility>
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"

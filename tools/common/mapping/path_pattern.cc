@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/mapping/path_pattern.h"
 
-#include <algorithm>
-
 #include "replicator/schema/percent.h"
 
 namespace kembar::mapping {

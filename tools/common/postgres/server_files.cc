@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <set>
 #include <sstream>
-#include <string_view>
 
 #include "node/service/files.h"
 

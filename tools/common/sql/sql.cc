@@ -7,7 +7,6 @@
 #include "replicator/base/check.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/limits.h"
-#include "replicator/schema/row.h"
 
 namespace kembar::sql {
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/status/log_view.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <tuple>
@@ -15,7 +14,6 @@
 #include "replicator/health/alarms/alarms.h"
 #include "replicator/health/alarms/site_contacts.h"
 #include "replicator/log/epoch_history.h"
-#include "replicator/schema/protocols.h"
 #include "tools/common/status/verdict_facts.h"
 
 namespace kembar::common {

@@ -2,7 +2,6 @@
 #include "tools/copies/archive/locks.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <string>
 #include <utility>

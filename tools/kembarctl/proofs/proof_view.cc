@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "replicator/base/bytes.h"
 #include "replicator/log/record_time.h"

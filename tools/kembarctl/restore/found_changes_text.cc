@@ -2,7 +2,6 @@
 #include "tools/kembarctl/restore/found_changes_text.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "node/service/language.h"
 #include "replicator/base/escape.h"

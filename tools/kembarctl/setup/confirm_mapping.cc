@@ -5,9 +5,7 @@
 #include <absl/strings/str_replace.h>
 
 #include <algorithm>
-#include <chrono>
 #include <filesystem>
-#include <optional>
 #include <ranges>
 #include <utility>
 

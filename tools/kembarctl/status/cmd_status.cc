@@ -14,12 +14,10 @@
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/access/access.h"
-#include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
 #include "tools/kembarctl/packages/deletions.h"
 #include "tools/kembarctl/proofs/checkpoints.h"
 #include "tools/kembarctl/status/hub_status.h"
-#include "tools/kembarctl/status/status_recovery.h"
 #include "tools/kembarctl/status/status_text.h"
 #include "tools/office/switching/failover.h"
 

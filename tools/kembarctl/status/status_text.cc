@@ -21,7 +21,6 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/file_names.h"
-#include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/terminal/format.h"
 #include "tools/kembarctl/terminal/lines.h"

@@ -18,7 +18,6 @@
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
-#include "replicator/base/utf8.h"
 #include "replicator/health/conditions/conditions.h"
 #include "tools/kembarctl/terminal/screen.h"
 

@@ -2,7 +2,6 @@
 #include "tools/office/drills/rehearsal_plan.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "node/service/language.h"
 #include "replicator/log/record.h"

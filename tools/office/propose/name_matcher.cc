@@ -2,7 +2,6 @@
 #include "tools/office/propose/name_matcher.h"
 
 #include <algorithm>
-#include <map>
 
 namespace kembar::propose {
 namespace {

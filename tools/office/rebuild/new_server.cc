@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <vector>
 
 #include "replicator/base/escape.h"
 #include "replicator/log/epoch_history.h"

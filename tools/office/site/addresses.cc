@@ -7,7 +7,6 @@
 #include <deque>
 #include <filesystem>
 #include <future>
-#include <map>
 #include <set>
 #include <utility>
 

@@ -10,7 +10,6 @@
 #include <filesystem>
 #include <functional>
 #include <iterator>
-#include <memory>
 #include <set>
 
 #include "node/service/config_file.h"
@@ -22,7 +21,6 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/catalog.h"
-#include "tools/common/postgres/connection.h"
 #include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/ownership.h"
 #include "tools/office/site/site_files.h"

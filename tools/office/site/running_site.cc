@@ -21,7 +21,6 @@
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
 #include "replicator/text/texts.h"
-#include "tools/common/client/log_handle.h"
 #include "tools/common/client/package_labels.h"
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/site/shared_trust.h"

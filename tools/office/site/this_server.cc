@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "node/service/program.h"
 #include "node/transfer/transfer.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"

@@ -8,7 +8,6 @@
 #include "node/service/files.h"
 #include "node/service/language.h"
 #include "replicator/base/json.h"
-#include "tools/common/json/json.h"
 #include "tools/office/rebuild/agenda.h"
 #include "tools/restore/plan/remote_account.h"
 #include "tools/restore/plan/result_losses.h"

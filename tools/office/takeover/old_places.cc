@@ -4,7 +4,6 @@
 #include <map>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "replicator/base/json.h"
 #include "replicator/log/record.h"

@@ -17,7 +17,6 @@
 #include "tools/office/takeover/fill.h"
 #include "tools/office/takeover/final_report.h"
 #include "tools/office/takeover/login.h"
-#include "tools/office/takeover/old_places.h"
 #include "tools/office/takeover/repair_commands.h"
 #include "tools/office/takeover/warm_files.h"
 #include "tools/restore/plan/incidents.h"

@@ -10,7 +10,6 @@
 #include "tools/restore/changes/concurrent_calls.h"
 #include "tools/restore/changes/reinsertions.h"
 #include "tools/restore/plan/item_versions.h"
-#include "tools/restore/repair/deletion.h"
 
 namespace kembar::changes {
 namespace {

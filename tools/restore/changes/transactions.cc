@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/changes/transactions.h"
 
-#include <map>
-#include <optional>
-#include <string>
 #include <unordered_map>
 #include <utility>
 

@@ -18,7 +18,6 @@
 #include <mutex>
 #include <queue>
 #include <set>
-#include <span>
 #include <utility>
 
 #include "node/service/listener.h"

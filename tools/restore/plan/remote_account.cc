@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "replicator/plan/find_account.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/status/log_view.h"
 #include "tools/restore/plan/remote_plan.h"

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "replicator/base/cause.h"
-#include "replicator/health/conditions/conditions.h"
 #include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/incident.h"

@@ -2,7 +2,6 @@
 #include "tools/restore/repair/lineage.h"
 
 #include <algorithm>
-#include <set>
 
 #include "replicator/log/record.h"
 #include "replicator/schema/row_fit.h"

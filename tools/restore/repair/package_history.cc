@@ -2,9 +2,7 @@
 #include "tools/restore/repair/package_history.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "replicator/log/record_time.h"

@@ -16,7 +16,6 @@
 #include "tools/common/settings/application.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/remote_plan.h"
-#include "tools/restore/repair/deletion.h"
 #include "tools/restore/repair/dependents.h"
 #include "tools/restore/repair/own_deletions.h"
 

@@ -14,7 +14,6 @@
 #include "tools/common/sql/spill_file.h"
 #include "tools/restore/rows/float_text.h"
 #include "tools/restore/rows/log_sums.h"
-#include "tools/restore/rows/migration.h"
 #include "tools/restore/rows/package_rows.h"
 #include "tools/restore/rows/standby.h"
 #include "tools/restore/rows/value_sums.h"

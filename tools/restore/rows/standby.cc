@@ -2,7 +2,6 @@
 #include "tools/restore/rows/standby.h"
 
 #include <algorithm>
-#include <set>
 
 #include "node/connection/credentials.h"
 #include "replicator/log/record.h"

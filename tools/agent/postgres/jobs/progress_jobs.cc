@@ -8,7 +8,6 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/log/epoch_history.h"
-#include "tools/agent/postgres/rows/log_writer.h"
 
 namespace kembar::agent {
 

@@ -2,13 +2,11 @@
 #include "tools/agent/postgres/reconcile/reconcile.h"
 
 #include <algorithm>
-#include <map>
 
 #include "node/service/log.h"
 #include "tools/agent/postgres/reconcile/changed_values.h"
 #include "tools/agent/postgres/reconcile/logged_rows.h"
 #include "tools/agent/postgres/reconcile/vanished_rows.h"
-#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

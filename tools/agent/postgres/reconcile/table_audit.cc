@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/reconcile/table_audit.h"
-#include "tools/agent/postgres/rows/log_writer.h"
 
 #include <utility>
 

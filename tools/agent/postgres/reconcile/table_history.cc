@@ -4,7 +4,6 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
-#include <set>
 
 #include "replicator/schema/row_fit.h"
 

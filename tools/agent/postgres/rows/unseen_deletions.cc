@@ -2,7 +2,6 @@
 #include "tools/agent/postgres/rows/unseen_deletions.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"

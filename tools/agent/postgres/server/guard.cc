@@ -13,7 +13,6 @@
 #include <thread>
 #include <utility>
 
-#include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/log.h"
 #include "replicator/base/cause.h"

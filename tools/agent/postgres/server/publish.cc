@@ -2,7 +2,6 @@
 #include "tools/agent/postgres/server/publish.h"
 
 #include <array>
-#include <string>
 #include <utility>
 
 #include "tools/agent/postgres/server/database.h"

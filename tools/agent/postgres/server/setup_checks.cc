@@ -9,7 +9,6 @@
 #include "node/service/disk.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/schema/writer.h"
-#include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/server/commit_checks.h"
 #include "tools/agent/postgres/server/fatal_settings.h"
 #include "tools/agent/postgres/server/guard.h"

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/stream/change_stream.h"
 
-#include <algorithm>
 #include <cstdlib>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
-#include "tools/agent/postgres/rows/log_writer.h"
 #include "tools/common/postgres/ownership.h"
 
 namespace kembar::agent {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <ranges>
-#include <utility>
 
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
