@@ -35,7 +35,7 @@ class BadInput(CaptureTest):
         agent.write_config(cluster, server.dsn(DATABASE, user="penjaga"))
         removal = (program("kembar-agent"), "--config", agent.config_path, "--removal", "release")
         self.assertEqual(run(*removal).code, 0)
-        server.sql(DATABASE, "CREATE ROLE penjaga NOLOGIN")
+        server.sql("postgres", "CREATE ROLE penjaga NOLOGIN")
         self.assertIn("needs its guard", run(*removal).err)
 
     def test_server_and_configuration(self):

@@ -7,8 +7,9 @@ import collections
 import os
 
 import spse_tenders
-from cluster import LOG, main, say
+from cluster import LOG, main, say, wait_for
 from pg_case import DATABASE, HERE, SLOT, CaptureTest
+from pg_session import ask, open_session
 from spse_workload import Workload
 
 ROUNDS = int(os.environ.get("KEMBAR_ROUNDS", "4"))
@@ -44,6 +45,22 @@ class Snapshot(CaptureTest):
         self.assertEqual((lost[:20], taken_back[:20]), ([], []),
                          f"{what} (seed {self.seed}): lost {len(lost)}, taken back {len(taken_back)} of {len(there)}")
         return len(there)
+
+    def test_a_refused_table_is_renamed_before_the_snapshot(self):
+        cluster, server = self.start_cluster("tebo", "jambi"), self.start_server()
+        server.create_database(DATABASE)
+        agent = self.start_agent(cluster, server, mapping="", schema_check_every_s="3600")
+        self.wait_captured(agent)
+        agent.terminate()
+        server.sql(DATABASE, "CREATE TABLE lama (isi text); CREATE TABLE lain (id int PRIMARY KEY)")
+        session = open_session(self, server)
+        ask(session, "BEGIN; INSERT INTO lama VALUES ('satu')")  # so it gets no replica identity, and the copy waits
+        agent.start()
+        wait_for("the copy to wait", lambda: "waits for open transactions" in agent.log_tail())
+        ask(session, "ALTER TABLE lama RENAME TO baru; COMMIT")
+        wait_for("the row of the renamed table", lambda: not agent.running() or any(
+            one["item"].startswith("row/public.baru/") for one in cluster.records()), 60)
+        self.assertTrue(agent.running(), agent.log_tail())
 
     def test_copies(self):
         """In each round, the slot is lost and everything is copied again under load."""

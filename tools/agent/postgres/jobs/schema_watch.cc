@@ -60,10 +60,12 @@ std::set<TableName> SchemaJobs::Uncopied() const {
   return tables;
 }
 
-// A new table without a key that was in use when the agent tried to give it an identity.
+// A new table without a key that was in use when the agent tried to give it an identity. A
+// snapshot inherits the refusal, although the table may have got one since, or another name.
 bool SchemaJobs::AwaitsIdentity(const TableName& refused) const {
+  const auto table = inventory_.unidentified.find(refused);
   return postgres_.set_replica_identity && inventory_.refused.at(refused) == kNoIdentity &&
-         !state_.copied.contains(IdOf(inventory_.unidentified.at(refused)));
+         (table == inventory_.unidentified.end() || !state_.copied.contains(IdOf(table->second)));
 }
 
 void SchemaJobs::AddMark(const std::optional<std::set<TableName>>& tables) {
