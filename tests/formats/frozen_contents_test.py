@@ -136,6 +136,10 @@ class Of080(Of030):
     VERSION = "0.8.0"
 
 
+class Of090(Of030):
+    VERSION = "0.9.0"
+
+
 class Freeze(DocumentsCase):
     def freeze(self):
         commit = os.environ["KEMBAR_FREEZE"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with Of080.test_what_was_restored_stays
+# Tier: both, in the first with Of090.test_what_was_restored_stays
 # Subjects: office/takeover
 """A release has begun a takeover, and was interrupted when the database had got the office's name. Today's programs
 continue it by its journal. Rows had passed their files, so the journal has losses and commands.
@@ -88,6 +88,10 @@ class Of070(Of050):
 
 class Of080(Of050):
     VERSION = "0.8.0"
+
+
+class Of090(Of050):
+    VERSION = "0.9.0"
 
 
 class Freeze(PgTest):
