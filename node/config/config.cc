@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "node/config/role.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/identity.h"

@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/service/peer.h"
 #include "node/store/rocks_database.h"
 #include "replicator/log/store.h"
 

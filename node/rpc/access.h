@@ -17,6 +17,7 @@
 
 #include "node/config/access_rules.h"
 #include "node/service/mutex.h"
+#include "proto/wire/identity.h"
 #include "replicator/base/status.h"
 
 namespace kembar {

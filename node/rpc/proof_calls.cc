@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/repair/repairs.h"
 #include "node/service/clock.h"
 #include "node/signing/notary.h"
 #include "replicator/proof/make.h"

@@ -13,6 +13,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "node/config/config.h"
@@ -22,6 +23,7 @@
 #include "node/rpc/server.h"
 #include "node/view/status_cache.h"
 #include "replicator/content/inventory.h"
+#include "replicator/health/alarms/alarms.h"
 #include "replicator/log/summary_store.h"
 
 namespace kembar {

@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <sstream>
+#include <utility>
 
 #include "node/service/awaiting.h"
 #include "node/service/fd.h"

@@ -2,6 +2,7 @@
 #include "node/service/wrap_text.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "replicator/base/utf8.h"
 #include "replicator/text/commands_in_text.h"

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "replicator/content/outside_ledger.h"
+#include "replicator/log/store.h"
 #include "replicator/schema/document.h"
 
 namespace kembar {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/proof/proof_file.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/schema/protocols.h"
 
 namespace kembar {

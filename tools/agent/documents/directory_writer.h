@@ -5,6 +5,7 @@
 // Thread-safety: none; belongs to the thread of its capture.
 #pragma once
 
+#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>

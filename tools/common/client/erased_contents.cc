@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "replicator/schema/items.h"
 #include "tools/common/client/reader.h"
 
 namespace kembar::client {

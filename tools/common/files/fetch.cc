@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/files/fetch.h"
 
+#include <algorithm>
 #include <map>
 #include <ranges>
 #include <utility>

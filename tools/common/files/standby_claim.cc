@@ -12,6 +12,7 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "replicator/schema/percent.h"
+#include "tools/common/files/known_files.h"
 
 namespace kembar::files {
 namespace {

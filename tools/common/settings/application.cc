@@ -3,7 +3,9 @@
 
 #include <filesystem>
 
+#include "node/service/config_file.h"
 #include "tools/common/settings/agent_file.h"
+#include "tools/common/settings/saved_sites.h"
 
 namespace kembar::common {
 namespace {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/settings/running_daemons.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <sstream>
 

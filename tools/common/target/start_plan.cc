@@ -2,6 +2,7 @@
 #include "tools/common/target/start_plan.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace kembar::common {
 namespace {

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <filesystem>
 
 #include "node/objects/bucket.h"
 #include "node/objects/directory.h"

@@ -11,6 +11,7 @@
 #include <iostream>
 #include <string>
 
+#include "node/service/language.h"
 #include "tools/kembarctl/terminal/terminal.h"
 #include "tools/office/leftovers/rehearsal_state.h"
 

@@ -15,6 +15,7 @@
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/restore/cmd_compare.h"
 #include "tools/restore/files/restore.h"
+#include "tools/restore/plan/cut.h"
 
 namespace kembar::ctl {
 namespace {

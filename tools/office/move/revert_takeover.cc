@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "replicator/log/record.h"
 #include "tools/common/settings/writer_instance.h"

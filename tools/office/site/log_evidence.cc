@@ -11,6 +11,7 @@
 #include <fstream>
 #include <optional>
 #include <sstream>
+#include <utility>
 
 #include "node/service/awaiting.h"
 #include "node/service/files.h"

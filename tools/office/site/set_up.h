@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "tools/common/client/log_handle.h"

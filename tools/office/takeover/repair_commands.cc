@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <string>
+#include <vector>
 
 #include "node/service/files.h"
 #include "node/service/language.h"

@@ -9,6 +9,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 

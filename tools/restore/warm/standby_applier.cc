@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tools/restore/rows/float_text.h"
+#include "tools/restore/rows/restore.h"
 #include "tools/restore/rows/sequences.h"
 #include "tools/restore/rows/unlinker.h"
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "replicator/base/decimal.h"
 #include "replicator/schema/row_fit.h"
 
 namespace kembar::agent {
