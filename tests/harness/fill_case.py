@@ -24,7 +24,8 @@ class FillCase(PgTest):
         tebo = office.tebo
         for number in range(files):
             tebo.upload(f"paket/{1 + number % 5}/{number}.pdf", self.random.randbytes(size))
-        for age, path in enumerate(self.contents(tebo)):
+        last = ("paket/1/", "paket/2/", "paket/3/")  # the tests look at these while the fill is under way
+        for age, path in enumerate(sorted(self.contents(tebo), key=lambda path: (path.startswith(last), path))):
             os.utime(f"{tebo.dir}/{path}", (LONG_AGO - age, LONG_AGO - age))
         tebo.upload("paket/6/baru.pdf", b"of this week")
         self.files = self.contents(tebo)
