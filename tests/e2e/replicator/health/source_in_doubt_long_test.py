@@ -91,7 +91,8 @@ class DoubtTest(DoubtCase, NotifyCase):
         self.assertRegex(self.cluster["jambi"].get("/?lang=en")[1], r"database: last write \d")
         self.assertEqual(self.said("notes", "spse-silent"), [])
 
-        later = {"LD_PRELOAD": f"{self.preloaded(timers_ahead_by(4 * 86400))['LD_PRELOAD']} {FAKETIME}", "FAKETIME": "+4d",
+        timers = self.preloaded(timers_ahead_by(4 * 86400))["LD_PRELOAD"]
+        later = {"LD_PRELOAD": f"{timers} {FAKETIME}", "FAKETIME": "+4d",
                  "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
         for daemon in (self.agent, *self.cluster):
             daemon.terminate()
