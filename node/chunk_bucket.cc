@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/chunk_bucket.h"
 
-#include <chrono>
-#include <filesystem>
-#include <optional>
 #include <utility>
 #include <vector>
 

@@ -12,7 +12,6 @@
 
 #include "node/chunks/blob_store.h"
 #include "node/config/config.h"
-#include "node/service/workers.h"
 #include "replicator/health/alarms/alarms.h"
 
 namespace kembar {

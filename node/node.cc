@@ -18,7 +18,6 @@
 #include "proto/wire/limits.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/cause.h"
-#include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "replicator/content/chunk_rule.h"
 #include "replicator/health/space/disk_space.h"

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "node/certificate_files.h"
 #include "node/chunk_bucket.h"
 #include "node/config/config.h"
 #include "node/erasure/erasure_runner.h"

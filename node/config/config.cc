@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <set>
 
-#include "node/config/role.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/identity.h"

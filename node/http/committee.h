@@ -13,7 +13,6 @@
 #include <string>
 #include <utility>
 
-#include "node/http/https_server.h"
 #include "node/http/pages.h"
 #include "node/http/sessions.h"
 #include "node/service/mutex.h"

@@ -12,7 +12,6 @@
 #include "node/http/takeover_news.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
-#include "replicator/schema/items.h"
 #include "replicator/text/package_texts.h"
 
 namespace kembar {

@@ -15,7 +15,6 @@
 #include <map>
 #include <string>
 
-#include "node/content/ledgers.h"
 #include "node/engine/engine.h"
 #include "node/http/html.h"
 #include "node/service/http_server.h"

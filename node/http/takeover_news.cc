@@ -8,7 +8,6 @@
 #include "node/service/log.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
-#include "replicator/health/conditions/gaps.h"
 #include "replicator/health/recovery/recovery_text.h"
 #include "replicator/log/items.h"
 #include "replicator/text/file_names.h"

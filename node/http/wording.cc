@@ -11,7 +11,6 @@
 #include "replicator/base/time.h"
 #include "replicator/schema/identity.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/percent.h"
 #include "replicator/text/package_texts.h"
 
 namespace kembar {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/migrate/format1.h"
 
-#include <algorithm>
 #include <set>
 
 #include "node/chunks/blob_store.h"

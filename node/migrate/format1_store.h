@@ -18,7 +18,6 @@
 #include <string_view>
 #include <vector>
 
-#include "node/service/peer.h"
 #include "node/store/rocks_database.h"
 #include "replicator/log/store.h"
 

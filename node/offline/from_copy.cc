@@ -15,7 +15,6 @@
 #include "node/migrate/owner.h"
 #include "node/service/clock.h"
 #include "node/service/data_mount.h"
-#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/listener.h"
 #include "node/signing/checkpoint_files.h"

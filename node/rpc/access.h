@@ -17,7 +17,6 @@
 
 #include "node/config/access_rules.h"
 #include "node/service/mutex.h"
-#include "proto/wire/identity.h"
 #include "replicator/base/status.h"
 
 namespace kembar {

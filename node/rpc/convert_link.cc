@@ -2,17 +2,14 @@
 #include "node/rpc/convert_link.h"
 
 #include <algorithm>
-#include <functional>
 #include <limits>
 #include <memory>
 #include <utility>
 
 #include "kembar/v1/replication.pb.h"
-#include "node/service/compression.h"
 #include "proto/wire/bounded_parse.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/limits.h"
-#include "replicator/base/bytes.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/erasure_order.h"
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/repair/repairs.h"
 #include "node/service/clock.h"
 #include "node/signing/notary.h"
 #include "replicator/proof/make.h"

@@ -13,7 +13,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "node/config/config.h"
@@ -23,7 +22,6 @@
 #include "node/rpc/server.h"
 #include "node/view/status_cache.h"
 #include "replicator/content/inventory.h"
-#include "replicator/health/alarms/alarms.h"
 #include "replicator/log/summary_store.h"
 
 namespace kembar {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/rpc/verify_calls.h"
 
-#include "node/content/ledgers.h"
 #include "node/service/clock.h"
 #include "node/view/tender_list.h"
 

@@ -12,7 +12,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <sstream>
-#include <utility>
 
 #include "node/service/awaiting.h"
 #include "node/service/fd.h"

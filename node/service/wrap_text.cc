@@ -2,7 +2,6 @@
 #include "node/service/wrap_text.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "replicator/base/utf8.h"
 #include "replicator/text/commands_in_text.h"

@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "node/store/format.h"
 #include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
 

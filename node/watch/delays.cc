@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/watch/delays.h"
 
-#include <algorithm>
-
 #include "node/service/clock.h"
 
 namespace kembar {

@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "replicator/content/outside_ledger.h"
-#include "replicator/log/store.h"
 #include "replicator/schema/document.h"
 
 namespace kembar {

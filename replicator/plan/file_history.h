@@ -14,7 +14,6 @@
 #include "replicator/plan/file_version.h"
 #include "replicator/plan/shortfall.h"
 #include "replicator/schema/attachment.h"
-#include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/proof/proof_file.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <map>
 #include <ranges>
-#include <utility>
 
 #include "replicator/schema/items.h"
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/text/package_texts.h"
 
-#include <vector>
-
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"

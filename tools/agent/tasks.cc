@@ -9,17 +9,14 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cmath>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <type_traits>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
-#include "replicator/base/escape.h"
 #include "replicator/health/evidence/reports.h"
 #include "tools/agent/base/carried_config.h"
 #include "tools/agent/base/incident_watcher.h"
@@ -28,7 +25,6 @@
 #include "tools/agent/documents/file_alarms.h"
 #include "tools/agent/postgres/server/space_checks.h"
 #include "tools/common/client/cluster.h"
-#include "tools/common/client/reader.h"
 #include "tools/common/target/folder.h"
 
 namespace kembar::agent {

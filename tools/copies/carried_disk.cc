@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/copies/carried_disk.h"
 
-#include <algorithm>
-
 #include "node/copy/log_copy.h"
 #include "node/service/clock.h"
 #include "replicator/log/record.h"

@@ -9,7 +9,6 @@
 #include "proto/wire/signed_order.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/erasure_order.h"
-#include "replicator/schema/protocols.h"
 
 namespace kembar::copies {
 namespace {

@@ -10,7 +10,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "replicator/base/digest.h"
 #include "replicator/log/record.h"

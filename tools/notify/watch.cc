@@ -15,7 +15,6 @@
 #include "replicator/schema/items.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/package_labels.h"
-#include "tools/common/client/reader.h"
 #include "tools/common/history/drills.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/notify/hub_watch.h"

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "replicator/base/cause.h"
-#include "replicator/base/time.h"
 #include "replicator/health/alarms/damage_alarms.h"
 #include "replicator/health/alarms/disk_alarms.h"
 #include "replicator/health/alarms/peers.h"

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "replicator/base/cause.h"
 #include "replicator/schema/protocols.h"
 
 namespace kembar {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
-#include <utility>
 
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"

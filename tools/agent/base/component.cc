@@ -17,7 +17,6 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/diagnosis/steps.h"
-#include "replicator/health/evidence/reports.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/common/client/cluster.h"
 

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "tools/agent/base/drafts.h"
-#include "tools/common/client/appender.h"
 #include "tools/common/history/captured.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/target/start_facts.h"

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "replicator/base/time.h"
 #include "replicator/schema/percent.h"
 
 namespace kembar::documents {

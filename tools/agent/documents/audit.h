@@ -19,7 +19,6 @@
 #include "tools/agent/documents/recorder.h"
 #include "tools/agent/documents/source.h"
 #include "tools/common/files/audit_report.h"
-#include "tools/common/files/fetch.h"
 
 namespace kembar::documents {
 
@@ -81,7 +80,7 @@ class Auditor {
   files::AuditReport last_;                 // the last result, without repaired troubles and damage
   std::map<std::string, int64_t> damaged_;  // as in AuditReport
   std::set<std::string> doubtful_;          // of SuspectContents::Recorded
-  int64_t verified_us_ = 0;                      // as in AuditReport
+  int64_t verified_us_ = 0;                 // as in AuditReport
   bool loaded_ = false;
   bool unwritten_ = false;  // last_ is not in the log yet
 };

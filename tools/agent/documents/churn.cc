@@ -10,7 +10,6 @@
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/conditions/gaps.h"
-#include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
 #include "replicator/text/texts.h"
 

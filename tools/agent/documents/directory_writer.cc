@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/documents/directory_writer.h"
 
-#include <algorithm>
 #include <cstdlib>
-#include <vector>
 
-#include "node/service/files.h"
 #include "replicator/base/escape.h"
 #include "tools/common/files/canary.h"
 

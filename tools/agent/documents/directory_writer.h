@@ -5,7 +5,6 @@
 // Thread-safety: none; belongs to the thread of its capture.
 #pragma once
 
-#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>

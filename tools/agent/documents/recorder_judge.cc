@@ -6,7 +6,6 @@
 
 #include "replicator/log/record.h"
 #include "tools/agent/documents/recorder.h"
-#include "tools/common/client/reader.h"
 #include "tools/common/mapping/office.h"
 
 namespace kembar::documents {

@@ -28,7 +28,6 @@
 
 #include "replicator/health/evidence/reports.h"
 #include "replicator/health/evidence/upload_backlog.h"
-#include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
 #include "tools/agent/documents/disk_sync.h"
 #include "tools/agent/documents/folder_watch.h"

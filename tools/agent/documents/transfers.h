@@ -15,7 +15,6 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <span>
 #include <stop_token>

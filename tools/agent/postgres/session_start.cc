@@ -20,7 +20,6 @@
 #include "tools/common/postgres/login_errors.h"
 #include "tools/common/postgres/ownership.h"
 #include "tools/common/target/identity.h"
-#include "tools/common/target/start_facts.h"
 
 namespace kembar::agent {
 namespace {

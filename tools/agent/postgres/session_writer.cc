@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_writer.cc — see session.h: a source has one writer (tools/agent/base/writer_watch.h).
-#include "node/service/clock.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/identity.h"

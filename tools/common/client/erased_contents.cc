@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "replicator/schema/items.h"
 #include "tools/common/client/reader.h"
 
 namespace kembar::client {

@@ -2,7 +2,6 @@
 #include "tools/common/client/reader.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "replicator/text/texts.h"
 #include "tools/common/client/losses.h"

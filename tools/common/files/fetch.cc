@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/files/fetch.h"
 
-#include <algorithm>
 #include <map>
 #include <ranges>
 #include <utility>

@@ -12,7 +12,6 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/files/known_files.h"
 
 namespace kembar::files {
 namespace {

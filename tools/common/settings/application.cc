@@ -3,9 +3,7 @@
 
 #include <filesystem>
 
-#include "node/service/config_file.h"
 #include "tools/common/settings/agent_file.h"
-#include "tools/common/settings/saved_sites.h"
 
 namespace kembar::common {
 namespace {

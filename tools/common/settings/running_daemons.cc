@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/settings/running_daemons.h"
 
-#include <algorithm>
 #include <filesystem>
 #include <sstream>
 

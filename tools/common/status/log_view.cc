@@ -10,7 +10,6 @@
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/cause.h"
-#include "replicator/base/escape.h"
 #include "replicator/base/json.h"
 #include "replicator/health/alarms/alarms.h"
 #include "replicator/health/alarms/site_contacts.h"

@@ -6,7 +6,6 @@
 
 #include "proto/wire/convert.h"
 #include "proto/wire/proof.h"
-#include "replicator/health/evidence/reports.h"
 #include "replicator/log/epoch_history.h"
 #include "tools/common/status/log_view.h"
 

@@ -2,7 +2,6 @@
 #include "tools/common/target/start_plan.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace kembar::common {
 namespace {

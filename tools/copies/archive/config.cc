@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <filesystem>
 
 #include "node/objects/bucket.h"
 #include "node/objects/directory.h"

@@ -5,7 +5,6 @@
 
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
-#include "tools/copies/archive/histories.h"
 #include "tools/copies/archive/history_reader.h"
 #include "tools/copies/archive/locks.h"
 

@@ -7,7 +7,6 @@
 
 #include "replicator/base/cause.h"
 #include "replicator/base/decimal.h"
-#include "replicator/base/utf8.h"
 #include "tools/copies/import/bounds.h"
 #include "tools/copies/import/text.h"
 

@@ -7,7 +7,6 @@
 #include <map>
 #include <set>
 
-#include "node/service/config_file.h"
 #include "node/service/random.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
@@ -19,8 +18,6 @@
 #include "tools/copies/import/text.h"
 #include "tools/kembarctl/access/access.h"
 #include "tools/office/site/site_files.h"
-#include "tools/office/site/this_server.h"
-#include "tools/restore/plan/cut.h"
 
 namespace kembar::ctl {
 namespace {

@@ -12,7 +12,6 @@
 #include "tools/common/target/folder.h"
 #include "tools/copies/archive/config.h"
 #include "tools/copies/archive/disks.h"
-#include "tools/copies/archive/histories.h"
 #include "tools/copies/archive/turns.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/copies/archive_source.h"

@@ -8,16 +8,13 @@
 #include <optional>
 
 #include "node/service/awaiting.h"
-#include "node/service/files.h"
 #include "tools/common/target/folder.h"
 #include "tools/copies/archive/completeness.h"
 #include "tools/copies/archive/config.h"
-#include "tools/copies/archive/disks.h"
 #include "tools/copies/archive/locks.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/kembarctl/copies/archive_run.h"
 #include "tools/office/site/service_folders.h"
-#include "tools/office/site/this_server.h"
 
 namespace kembar::ctl {
 namespace {

@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "replicator/checkpoints/message.h"
 #include "replicator/log/checkpoint.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/proofs/checkpoints.h"

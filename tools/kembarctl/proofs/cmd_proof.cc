@@ -17,7 +17,6 @@
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/proofs/proof_view.h"
 #include "tools/office/site/this_server.h"
-#include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/package_names.h"
 
 namespace kembar::ctl {

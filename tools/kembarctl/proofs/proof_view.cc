@@ -7,7 +7,6 @@
 #include "replicator/base/bytes.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/percent.h"
 #include "tools/kembarctl/terminal/format.h"
 
 namespace kembar::ctl {

@@ -7,7 +7,6 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
-#include "replicator/schema/percent.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"

@@ -4,7 +4,6 @@
 #include <map>
 #include <ranges>
 #include <set>
-#include <utility>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"

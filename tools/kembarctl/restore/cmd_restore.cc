@@ -6,7 +6,6 @@
 
 #include "replicator/base/escape.h"
 #include "tools/common/history/log_reader.h"
-#include "tools/common/settings/application.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/folder.h"
 #include "tools/kembarctl/base/commands.h"

@@ -16,7 +16,6 @@
 #include "tools/common/target/folder.h"
 #include "tools/common/target/foreign_files.h"
 #include "tools/kembarctl/base/commands.h"
-#include "tools/kembarctl/base/next_step.h"
 #include "tools/kembarctl/restore/repair_report.h"
 #include "tools/kembarctl/restore/restored_package.h"
 #include "tools/restore/plan/package_names.h"

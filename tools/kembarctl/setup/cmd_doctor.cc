@@ -10,9 +10,6 @@
 #include <utility>
 
 #include "node/service/check_run.h"
-#include "node/service/host.h"
-#include "node/service/program.h"
-#include "proto/wire/identity.h"
 #include "replicator/base/cause.h"
 #include "replicator/health/alarms/alarms.h"
 #include "replicator/health/diagnosis/local_faults.h"
@@ -26,7 +23,6 @@
 #include "tools/office/move/doubt_evidence.h"
 #include "tools/office/site/addresses.h"
 #include "tools/office/site/daemons.h"
-#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/leftover_access.h"
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/postgres_probe.h"

@@ -11,8 +11,6 @@
 #include <filesystem>
 #include <functional>
 
-#include "node/service/config_file.h"
-#include "node/service/host.h"
 #include "node/service/own_address.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/access/access.h"

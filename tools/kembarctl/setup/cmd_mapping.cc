@@ -2,12 +2,8 @@
 // cmd_mapping.cc — `mapping propose` and `mapping check`. Neither needs a node.
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
-#include "node/service/config_file.h"
-#include "node/service/files.h"
-#include "node/service/host.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/setup/ask_example.h"

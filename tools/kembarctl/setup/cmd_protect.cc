@@ -6,16 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <filesystem>
 
-#include "node/service/files.h"
-#include "node/service/host.h"
 #include "tools/common/files/tree.h"
 #include "tools/kembarctl/setup/confirm_mapping.h"
 #include "tools/kembarctl/setup/setup.h"
 #include "tools/kembarctl/setup/spse_is_here.h"
-#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/other_replication.h"

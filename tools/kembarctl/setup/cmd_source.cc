@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_source.cc — `source move`, `source leave` and `source resume`: which agent may record a
 // source.
-#include <algorithm>
 
 #include "replicator/health/conditions/conditions.h"
 #include "tools/common/target/handover.h"

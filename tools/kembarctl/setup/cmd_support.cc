@@ -7,13 +7,11 @@
 
 #include <filesystem>
 
-#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "proto/wire/convert.h"
 #include "replicator/log/epoch_history.h"
-#include "tools/common/files/tree.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/setup/setup.h"
 #include "tools/kembarctl/setup/support_filter.h"

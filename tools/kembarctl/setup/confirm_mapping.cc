@@ -10,10 +10,8 @@
 #include <utility>
 
 #include "node/service/files.h"
-#include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
-#include "tools/common/client/log_handle.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/kembarctl/setup/ask_example.h"
 #include "tools/kembarctl/setup/ask_units.h"

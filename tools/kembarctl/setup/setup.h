@@ -3,14 +3,11 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
-#include <utility>
 
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/setup/doctor_text.h"
 #include "tools/office/site/daemons.h"
-#include "tools/office/site/postgres_plan.h"
 #include "tools/office/site/protect.h"
 #include "tools/office/site/site_files.h"
 

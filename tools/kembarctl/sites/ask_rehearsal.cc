@@ -11,7 +11,6 @@
 #include <iostream>
 #include <string>
 
-#include "node/service/language.h"
 #include "tools/kembarctl/terminal/terminal.h"
 #include "tools/office/leftovers/rehearsal_state.h"
 

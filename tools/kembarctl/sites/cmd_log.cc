@@ -2,7 +2,6 @@
 // cmd_log.cc — `log create`, `config set` and `member add|remove`: nodes and protection of a log.
 // `append` and `log read`: write one record to it, and read records.
 #include "proto/wire/convert.h"
-#include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"

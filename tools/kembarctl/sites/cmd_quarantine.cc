@@ -6,15 +6,11 @@
 #include <algorithm>
 #include <set>
 
-#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/cause.h"
-#include "replicator/base/digest.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record_time.h"
-#include "replicator/schema/items.h"
-#include "tools/common/files/tree.h"
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/losses.h"
 #include "tools/kembarctl/base/next_step.h"

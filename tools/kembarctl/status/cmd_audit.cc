@@ -15,7 +15,6 @@
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/restore/cmd_compare.h"
 #include "tools/restore/files/restore.h"
-#include "tools/restore/plan/cut.h"
 
 namespace kembar::ctl {
 namespace {

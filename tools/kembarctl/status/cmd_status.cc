@@ -8,13 +8,11 @@
 #include <set>
 
 #include "proto/wire/convert.h"
-#include "replicator/base/escape.h"
 #include "replicator/health/alarms/renewal.h"
 #include "replicator/health/evidence/signing.h"
 #include "replicator/log/record.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
-#include "tools/common/status/verdict_facts.h"
 #include "tools/kembarctl/access/access.h"
 #include "tools/kembarctl/base/next_step.h"
 #include "tools/kembarctl/packages/deletions.h"

@@ -12,7 +12,6 @@
 #include <random>
 
 #include "node/service/clock.h"
-#include "node/service/config_file.h"
 #include "node/service/language.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"

@@ -19,7 +19,6 @@
 #include "tools/common/target/folder.h"
 #include "tools/office/drills/drill_limits.h"
 #include "tools/office/drills/rehearsal_plan.h"
-#include "tools/office/leftovers/drill_records.h"
 #include "tools/office/leftovers/rehearsal_database.h"
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/leftovers/rehearsal_folder.h"

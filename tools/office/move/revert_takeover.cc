@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <map>
-#include <utility>
 
 #include "replicator/log/record.h"
 #include "tools/common/settings/writer_instance.h"

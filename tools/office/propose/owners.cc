@@ -6,7 +6,6 @@
 // of names, but only if the two columns are known to be a pair.
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "replicator/base/decimal.h"

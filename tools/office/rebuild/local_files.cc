@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
@@ -13,7 +12,6 @@
 #include "node/service/host.h"
 #include "node/service/language.h"
 #include "proto/wire/identity.h"
-#include "replicator/base/config_text.h"
 #include "replicator/schema/office_zone.h"
 #include "tools/common/mapping/mapping.h"
 #include "tools/common/postgres/connection.h"

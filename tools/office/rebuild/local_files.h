@@ -7,12 +7,10 @@
 #pragma once
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <vector>
 
 #include "node/connection/credentials.h"
-#include "tools/common/mapping/office.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/common/settings/takeover_file.h"
 

@@ -24,7 +24,6 @@
 #include "tools/office/rebuild/own_office.h"
 #include "tools/office/rebuild/uploads_path.h"
 #include "tools/office/site/site_files.h"
-#include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/target_probes.h"
 #include "tools/restore/rows/blocking_settings.h"
 

@@ -12,7 +12,6 @@
 #include <memory>
 #include <vector>
 
-#include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
 #include "tools/office/site/this_server.h"

@@ -17,7 +17,6 @@
 #include "replicator/base/json.h"
 #include "replicator/health/conditions/conditions.h"
 #include "replicator/text/texts.h"
-#include "tools/common/client/log_handle.h"
 #include "tools/common/json/json.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/office/site/disk_advice.h"

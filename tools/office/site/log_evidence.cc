@@ -11,7 +11,6 @@
 #include <fstream>
 #include <optional>
 #include <sstream>
-#include <utility>
 
 #include "node/service/awaiting.h"
 #include "node/service/files.h"

@@ -13,7 +13,6 @@
 #include "node/config/config.h"
 #include "node/config/role.h"
 #include "node/service/config_file.h"
-#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/own_address.h"
 #include "proto/wire/convert.h"

@@ -7,10 +7,7 @@
 
 #include "node/connection/credentials.h"
 #include "node/service/config_file.h"
-#include "node/service/files.h"
 #include "node/service/own_address.h"
-#include "replicator/base/utf8.h"
-#include "tools/office/site/invitation.h"
 #include "tools/office/site/join.h"
 #include "tools/office/site/members.h"
 #include "tools/office/site/running_site.h"

@@ -4,7 +4,6 @@
 // Thread-safety: none.
 #pragma once
 
-#include <functional>
 #include <string>
 
 #include "tools/common/client/log_handle.h"

@@ -16,7 +16,6 @@
 #include "node/service/own_address.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
-#include "replicator/text/texts.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_file.h"

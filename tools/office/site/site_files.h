@@ -10,7 +10,6 @@
 
 #include "kembar/v1/join.pb.h"
 #include "replicator/base/status.h"
-#include "tools/common/client/audience.h"
 #include "tools/common/postgres/dsn.h"
 #include "tools/office/site/receivers.h"
 #include "tools/office/site/this_server.h"

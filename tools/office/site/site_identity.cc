@@ -13,7 +13,6 @@
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "proto/wire/identity.h"
-#include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/site/shared_trust.h"

@@ -5,11 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <memory>
 
-#include "node/service/config_file.h"
-#include "node/service/files.h"
-#include "node/service/program.h"
 #include "node/transfer/transfer.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"

@@ -5,18 +5,13 @@
 // Thread-safety: none.
 #pragma once
 
-#include <map>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "node/service/program.h"
-#include "node/service/users.h"
 #include "replicator/base/status.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/common/settings/running_daemons.h"
-#include "tools/common/settings/saved_sites.h"
 
 namespace kembar::office {
 

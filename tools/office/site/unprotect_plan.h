@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "replicator/base/status.h"
 #include "tools/common/postgres/server_state.h"
 #include "tools/office/site/protect_note.h"
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/takeover/course.h"
 
-#include <algorithm>
 #include <initializer_list>
 #include <optional>
 #include <utility>

@@ -14,7 +14,6 @@
 #include "replicator/health/recovery/recovery_text.h"
 #include "replicator/text/paragraphs.h"
 #include "tools/common/postgres/access_facts.h"
-#include "tools/office/site/this_server.h"
 #include "tools/office/switching/late_data.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/preview_text.h"

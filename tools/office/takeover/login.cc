@@ -9,7 +9,6 @@
 #include "node/service/host.h"
 #include "replicator/base/postgres_command.h"
 #include "tools/office/rebuild/preflight.h"
-#include "tools/office/site/this_server.h"
 
 namespace kembar::office {
 namespace {

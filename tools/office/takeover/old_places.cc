@@ -8,7 +8,6 @@
 #include "replicator/base/json.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "replicator/schema/writer.h"
 #include "tools/common/files/tree.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/settings/writer_instance.h"

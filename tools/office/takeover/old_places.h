@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "replicator/health/recovery/takeovers.h"
-#include "replicator/schema/writer.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/target/target_state_report.h"
 #include "tools/restore/plan/restore_plan.h"

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "node/service/host.h"
 #include "node/service/language.h"
 #include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/health/recovery/recovery_text.h"

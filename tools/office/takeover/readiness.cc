@@ -7,9 +7,7 @@
 #include <filesystem>
 
 #include "node/service/clock.h"
-#include "node/service/files.h"
 #include "node/service/host.h"
-#include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
 #include "replicator/text/paragraphs.h"
 #include "replicator/text/texts.h"

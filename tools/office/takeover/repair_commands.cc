@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <string>
-#include <vector>
 
 #include "node/service/files.h"
 #include "node/service/language.h"

@@ -2,11 +2,8 @@
 #include "tools/office/takeover/steps.h"
 
 #include <algorithm>
-#include <filesystem>
 
-#include "node/service/clock.h"
 #include "replicator/base/config_text.h"
-#include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/log/record.h"
 #include "tools/common/postgres/ownership.h"

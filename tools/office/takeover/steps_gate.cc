@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // steps_gate.cc — see steps.h: the checks before anything is given up.
 #include <algorithm>
-#include <utility>
 
 #include "node/service/clock.h"
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
 #include "tools/common/postgres/local_login.h"
-#include "tools/common/target/folder.h"
 #include "tools/office/rebuild/directory_builder.h"
 #include "tools/office/takeover/old_places.h"
 #include "tools/office/takeover/steps.h"
-#include "tools/restore/plan/log_losses.h"
 #include "tools/restore/plan/result_losses.h"
 #include "tools/restore/plan/target_probes.h"
 

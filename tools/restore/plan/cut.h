@@ -9,7 +9,6 @@
 // Thread-safety: none.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <vector>
 

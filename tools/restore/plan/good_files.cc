@@ -8,7 +8,6 @@
 #include "node/service/language.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/good_version.h"
-#include "replicator/schema/items.h"
 
 namespace kembar::restore {
 namespace {

@@ -7,7 +7,6 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/row_fit.h"
 #include "tools/common/sql/row_item.h"
-#include "tools/common/sql/sql.h"
 #include "tools/restore/rows/migration.h"
 
 namespace kembar::restore {

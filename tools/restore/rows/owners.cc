@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/rows/owners.h"
 
-#include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/common/postgres/server_state.h"
 

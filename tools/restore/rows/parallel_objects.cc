@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/rows/parallel_objects.h"
 
-#include <algorithm>
 #include <deque>
-#include <utility>
 
 namespace kembar::restore {
 namespace {

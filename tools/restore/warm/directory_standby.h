@@ -23,7 +23,6 @@
 
 #include "tools/common/client/standby_base.h"
 #include "tools/common/files/fetch.h"
-#include "tools/common/files/known_files.h"
 #include "tools/common/files/options.h"
 #include "tools/common/files/standby_claim.h"
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "tools/restore/rows/float_text.h"
-#include "tools/restore/rows/restore.h"
 #include "tools/restore/rows/sequences.h"
 #include "tools/restore/rows/unlinker.h"
 

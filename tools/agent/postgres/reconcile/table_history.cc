@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "replicator/base/decimal.h"
 #include "replicator/schema/row_fit.h"
 
 namespace kembar::agent {

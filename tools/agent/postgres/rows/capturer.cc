@@ -6,7 +6,6 @@
 
 #include "replicator/schema/row.h"
 #include "replicator/schema/row_fit.h"
-#include "tools/common/client/follower.h"
 #include "tools/common/sql/sql.h"
 
 namespace kembar::agent {

@@ -16,7 +16,6 @@
 #include "tools/common/sql/sql.h"
 #include "tools/common/target/evidence.h"
 #include "tools/common/target/identity.h"
-#include "tools/common/target/start_facts.h"
 
 namespace kembar::agent {
 namespace {

@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 
-#include "tools/agent/base/log_client.h"
 #include "tools/agent/base/writer_watch.h"
 #include "tools/agent/postgres/rows/log_writer.h"
 #include "tools/agent/postgres/server/guard.h"
