@@ -61,13 +61,14 @@ Status DetachFromServer(postgres::Connection* connection, const common::Postgres
   return connection->in_transaction() ? connection->Execute("COMMIT") : Status();
 }
 
-Status RemovalStep(const common::PostgresConfig& source, const std::string& file, bool detaches) {
+Status RemovalStep(const common::PostgresConfig& source, const std::string& file, bool detaches,
+                   bool lacks_role) {
   const Msg way_out = Msg("if this server has no slot there any more: mv {} {}",
                           {ShellWord(file), ShellWord(file + ".retired")});
   GuardConnection guard_connection(source, GuardConnection::Kind::kOnce);
   const Status entered = guard_connection.Ask([](postgres::Connection*) { return Status(); });
   postgres::Connection* const connection = guard_connection.connection();
-  if (!entered.ok() && !detaches) return {};
+  if (!entered.ok() && (!detaches || lacks_role)) return {};
   const auto must_stay = [&](const Status& why) {
     return why.Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
         .WithHint(why.code() == Code::kUnavailable
@@ -118,7 +119,7 @@ bool LacksRole(const std::string& dsn) {
     return {};
   };
   const std::optional<SystemUser> owner = FindUser("postgres");
-  return owner && AsUser(*owner, ask).ok() && lacks;
+  return owner && !keywords.contains("service") && AsUser(*owner, ask).ok() && lacks;
 }
 
 }  // namespace
@@ -129,11 +130,12 @@ Status PrepareRemoval(const common::AgentConfig& config, const std::string& file
     return {Code::kInvalid, Msg("--removal takes check or release, not {}", {step})};
   }
   if (!config.postgres) return {};
-  const auto work = [&] { return RemovalStep(*config.postgres, file, step == "release"); };
+  const bool detaches = step == "release";
+  const bool lacks_role = detaches && LacksRole(config.postgres->dsn);
+  const auto work = [&] { return RemovalStep(*config.postgres, file, detaches, lacks_role); };
   // PostgreSQL knows the agent by the name of its user.
   const std::optional<SystemUser> user = ServiceUser();
-  const Status done = user ? AsUser(*user, work) : work();
-  return !done.ok() && LacksRole(config.postgres->dsn) ? Status() : done;
+  return user ? AsUser(*user, work) : work();
 }
 
 }  // namespace kembar::agent
