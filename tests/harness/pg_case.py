@@ -26,9 +26,9 @@ MAPPINGS = [os.path.join(SOURCE, "deploy", "config", "spse-mapping.toml"),
             os.path.join(HERE, "spse-test-mapping.toml")]
 SLOT, PUBLICATION = "kembar_uji", "kembar_uji"
 DATABASE = "epns_prod"
-# Short periods, so that the agent does its regular work all the time.
+# Short periods, so that the agent does its regular work all the time. A dump of the schema is the costliest part.
 OFTEN = {"slot": f'"{SLOT}"', "publication": f'"{PUBLICATION}"', "set_replica_identity": "true",
-         "canary_every_s": "1", "sequences_every_s": "1", "schema_check_every_s": "1",
+         "canary_every_s": "1", "sequences_every_s": "1", "schema_check_every_s": "5",
          "large_objects_every_s": "1"}
 
 

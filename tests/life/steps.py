@@ -229,7 +229,8 @@ def draw_mistakes(seed, postgres=""):
     """A life that has only rounds of mistakes, and then loses the site."""
     dice = random.Random(f"mistakes {seed}")
     return Plan(steps=(), mistakes=tuple(step for _ in range(4) for step in draw_round(dice)),
-                batch_records=dice.choice((4096, 4096, 8)), postgres=postgres, seed=seed, name=f"mistakes-{seed}")
+                batch_records=dice.choice((4096, 4096, 8)), schema_check_s=60, postgres=postgres, seed=seed,
+                name=f"mistakes-{seed}")
 
 
 def draw_circumstances(dice, plan):

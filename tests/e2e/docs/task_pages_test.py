@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """Types the commands of proof.md, restore.md and documents.md in the guide's office, where a tender's code differs from
 its package's key. Tests in tests/office type those that need an installed server."""
 import datetime

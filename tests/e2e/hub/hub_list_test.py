@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: notify office/site
 """Two nodes that know each other from mirror.hub_nodes. Tebo is at hub, and Kerinci at hub2."""
 import json

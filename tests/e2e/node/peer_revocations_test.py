@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with PeerRevocationsTest.test_a_revocation_travels_and_lasts
 """A revocation reaches the other site by itself, and a peer can revoke nothing but what its own CA has issued."""
 import itertools
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with OutageTest.test_a_statement_beside_a_gap
 """The page, its history and the report tell an outage alike, during and after it. A statement has no contradiction."""
 import datetime
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """Tebo has lost authority.key, and gets a new CA. Nothing is installed until Jambi trusts it."""
 import pathlib
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: common/incidents restore/plan
 """After ransomware, `--as-of last-good-files` brings the good files and all later work."""
 from cluster import main

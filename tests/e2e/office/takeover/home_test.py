@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """Late bids on the old disk are named, and an interrupted way home loses no bid."""
 from cluster import main, wait_for
 from documents_case import read

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with SiteThatIsLeftOut.test_a_site_that_returns_on_a_slow_link_in_the_last_seconds_stays
 # Subjects: common/client office/switching notify
 """A destroyed server is silent. A takeover or failover asks it without pause until the switch. Afterwards only the
 programs that judge the sites wait for it."""

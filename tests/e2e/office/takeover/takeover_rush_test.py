@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: restore/plan node/http kembarctl
 """The primary site is destroyed while small bids pass a large one on a slow link. Each bid that the application cannot
 open afterwards is named, or lies after the stated time. No complete bid is called lost, and all outlets agree."""

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: node/view
 """SPSE stores deadlines without a zone, and reads them in that of its server. The office is in WITA, its database was
 initialised in WIB, and the server that takes over is in another zone."""

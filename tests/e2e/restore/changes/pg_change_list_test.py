@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with ChangeList.test_a_package_has_its_changes_between_much_other_work
 """`change list` finds a small mistake and guesses none, and `--as-of TIME` warns of commits that arrived late."""
 import datetime
 import re

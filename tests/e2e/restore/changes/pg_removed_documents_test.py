@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """A package shows each document that it once had, and only the printed commands bring it back."""
 import os
 import shlex

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """Rows that a form deletes and inserts again under new keys are no deletion, and nothing doubles them."""
 import re
 

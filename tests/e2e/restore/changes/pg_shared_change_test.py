@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """If one transaction has damaged several packages, the advice is its undo, and only then."""
 import os
 import re

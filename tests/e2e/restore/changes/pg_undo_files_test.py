@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with UndoFiles.test_files_come_back_with_their_rows
 """`change undo` brings back the files of the rows that it revives, and no others."""
 import os
 import shlex

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with Undo.test_two_slips_among_honest_work
 """A wrong UPDATE and a wrong DELETE are found and undone, and all later work stays."""
 import re
 import subprocess

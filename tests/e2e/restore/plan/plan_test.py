@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with OnePlan.test_a_gap_a_lacking_file_and_a_bid_in_transit
 # Subjects: office/takeover office/drills
 """For one boundary, every command that restores has the same plan and the same result."""
 import datetime
