@@ -6,6 +6,7 @@
 the log has no change that SPSE did not make."""
 import os
 import pty
+import shutil
 import subprocess
 import time
 
@@ -86,6 +87,16 @@ class Faults(FillCase):
         self.assertRegex(" ".join(done.stderr.split()), r"With all files, SPSE can start in about \d+ min.*Type open")
         self.assertEqual(self.contents(new).keys(), self.current)
 
+    def test_an_agent_of_another_release_is_refused(self):
+        self.open_office(files=20, size=1_000)
+        self.office.lose_tebo()
+        agent = self.path("kembar-agent", "#!/bin/sh\necho kembar-agent 0.9.0\n")
+        os.chmod(agent, 0o755)
+        refused = run(shutil.copy(program("kembarctl"), os.path.dirname(agent)), "--node", self.cluster.addresses,
+                      "--yes", *self.office.words(self.office.jambi), "--without", "tebo", "--wait-for", "open")
+        self.assertIn("is of another release", refused.err)
+        self.assertEqual(self.contents(self.office.jambi), {})
+
     def test_a_full_disk(self):
         self.open_office(files=100, size=100_000)
         os.makedirs(self.office.jambi.dir)
@@ -125,6 +136,7 @@ class Faults(FillCase):
         self.open_office(files=20, size=1_000)
         jambi = self.reopen_in_jambi()
         jambi.agent.start(wait=False)
+        os.rmdir(f"{jambi.dir}/paket/5")
         jambi.upload("paket/5", b"a file where the folder was")
         refused = self.cluster.try_ctl(*self.fill_words(jambi), "--accept-loss")
         self.assertRegex(refused.err, "(?s)4 old files have not come.*paket/5/")

@@ -19,5 +19,15 @@ TEST(CopyPace, FollowsTheLastMinutesAndPromisesNothingWithoutProgress) {
   EXPECT_EQ(pace.SecondsFor(30'000, 500 * kS + CopyPace::kWindowUs), 0);
 }
 
+TEST(CopyPace, ASmallFileBeforeTheFirstLargeChunkGivesNoEstimate) {
+  constexpr int64_t kS = 1'000'000;
+  CopyPace pace;
+  pace.Add(5, 0);
+  pace.Add(12, kS);
+  EXPECT_EQ(pace.SecondsFor(50'000'000, 5 * kS), 0);
+  pace.Add(499'988, 12 * kS);
+  EXPECT_EQ(pace.SecondsFor(50'000'000, 12 * kS), 1'200);
+}
+
 }  // namespace
 }  // namespace kembar
