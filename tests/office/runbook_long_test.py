@@ -157,8 +157,8 @@ class RunbookTest(OfficeTest):
         self.wait_status_says_safe()
 
     def files_are_deleted_on_purpose(self):
-        self.tebo.shell(f"rm {UPLOADS}/.kembar-canary {UPLOADS}/4711/*")
-        self.until(self.tebo, "kembarctl status; true", "canary file is gone")
+        self.tebo.shell(f"mount -t tmpfs -o mode=755,uid={USER} none {UPLOADS}/4711")
+        self.until(self.tebo, "kembarctl status; true", "a mount hides")
         self.type(self.tebo, printed(RUNBOOK, "touch *"))
         self.compare_until_equal()
         self.wait_no_incident()

@@ -79,7 +79,8 @@ class Reloads(PgTest):
 
         def until_deletion():
             records = office.cluster.ctl("--output", "json", "log", "read").json_lines()
-            first = next((at for at, one in enumerate(records) if one["kind"] == "delete"), 0)
+            first = next((at for at, one in enumerate(records)
+                          if one["kind"] == "delete" and one["item"].startswith("row/")), 0)
             return [one["item"] for one in records[:first]]
 
         before = wait_for("the deletions", until_deletion)
