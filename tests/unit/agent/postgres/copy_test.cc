@@ -93,6 +93,7 @@ TEST(SuspectTableTest, AllReloadsOfATableAreOneNoteThatNamesAllPackages) {
   EXPECT_THAT(alarms[0].values,
               ::testing::ElementsAre("6", "paket/1, paket/2",
                                      "kembarctl restore package paket/1 --as-of 40 --keep-newer; "
+                                     "kembarctl restore package paket/1 --as-of 20 --keep-newer; "
                                      "kembarctl restore package paket/2 --as-of 10 --keep-newer"));
   EXPECT_EQ(alarms[1].values[1], "paket/3");
 }

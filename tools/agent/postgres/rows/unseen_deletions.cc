@@ -11,17 +11,6 @@
 #include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
-namespace {
-
-std::optional<std::string> FirstNewName(const std::set<std::string>& names,
-                                        const std::set<std::string>& known) {
-  const auto found = std::ranges::find_if(
-      names, [&known](const std::string& one) { return !known.contains(one); });
-  return found == names.end() ? std::nullopt : std::optional(*found);
-}
-
-}  // namespace
-
 UnseenDeletions SuspectTable::Among(
     const std::map<std::string, history::GoneRows::Count>& packages) const {
   UnseenDeletions found;
@@ -102,15 +91,15 @@ std::vector<Alarm> UnseenAlarms(const std::vector<UnseenNote>& notes, const std:
     };
     const auto same = std::ranges::find_if(summaries, shares_table);
     Summary& summary = same == summaries.end() ? summaries.emplace_back() : *same;
-    // Each reload has its own recovery point. An earlier one gets a command for a further name.
+    // Each loss has its own recovery point, and a later one lacks the rows of an earlier loss.
     const std::string as_of = " --as-of " + std::to_string(note.index);
-    if (const auto package = FirstNewName(note.deletions.packages, summary.gone.packages)) {
-      summary.commands.push_back("kembarctl restore package " + ShellWord(*package) + as_of +
-                                 " --keep-newer");
+    if (const auto& packages = note.deletions.packages; !packages.empty()) {
+      summary.commands.push_back("kembarctl restore package " + ShellWord(*packages.begin()) +
+                                 as_of + " --keep-newer");
     }
-    if (const auto table = FirstNewName(note.deletions.tables, summary.gone.tables)) {
+    if (const auto& tables = note.deletions.tables; !tables.empty()) {
       summary.commands.push_back("kembarctl restore postgres --dsn " + ShellWord(dsn) +
-                                 " --table " + ShellWord(*table) + as_of);
+                                 " --table " + ShellWord(*tables.begin()) + as_of);
     }
     summary.gone.Add(note.deletions);
   }
