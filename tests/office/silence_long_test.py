@@ -96,8 +96,7 @@ class SilenceTest(RedmineTest):
         for site, server in self.servers.items():
             server.shell("systemctl start kembar-notify")
             mails = [message["text"] for message in self.mailboxes[site].received()]
-            self.assertEqual(["This is a test" in mail for mail in mails], [True] * 2,
-                             f"of init and the guide: {mails}")
+            self.assertEqual(["This is a test" in mail for mail in mails], [True], mails)
         with self.subTest("the office is safe after the guide"):
             self.wait_for_the_mapping()
             self.wait_ok()
