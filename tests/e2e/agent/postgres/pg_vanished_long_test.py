@@ -319,7 +319,7 @@ class Vanished(VanishedCase):
     def test_damage_during_a_broken_stream_is_noted_with_its_command(self):
         def commands():
             notes = self.cluster.try_ctl("--output", "json", "status").json()["notes"]
-            return re.findall(r"\(kembarctl (restore package .*?)\)", " ".join(one["text"] for one in notes))
+            return re.findall(r"kembarctl (restore package [^;)]*)", " ".join(one["text"] for one in notes))
 
         self.capture()
         self.damage()
@@ -327,7 +327,7 @@ class Vanished(VanishedCase):
         self.alarm("history-gap")
         self.damage(pages=[0])
         self.unwatched(f"ALTER PUBLICATION {PUBLICATION} DROP TABLE tawaran")
-        wait_for("both notes, after a restart", lambda: len(commands()) == 2, 60)
+        wait_for("both commands, after a restart", lambda: len(commands()) == 2, 60)
         for command in commands():
             self.cluster.ctl(*shlex.split(command), "--dsn", self.agent.dsn)
         self.assertEqual(self.sql(COUNT + " JOIN paket p ON p.id = paket_id WHERE pagu = 5"), "15")
