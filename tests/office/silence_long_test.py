@@ -271,7 +271,7 @@ class SilenceTest(RedmineTest):
     def a_link_replaces_a_folder(self):
         """Redmine follows the link, and Kembar does not."""
         self.tebo.shell(f"mv {UPLOADS}/{ARCHIVE} /srv; ln -s /srv/{ARCHIVE} {UPLOADS}")
-        return rf"\b{ARCHIVE}\b(?!/)"
+        return "files-not-recorded"  # a mail names no file
 
 
 if __name__ == "__main__":
