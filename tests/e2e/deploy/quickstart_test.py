@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with Quickstart.test_mistakes
 """Runs deploy/quickstart.sh with the programs that are built already. Checks its last line, its exit codes,
 and how it treats the directory that it gets."""
 import glob

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """The trial on a user's own data: what it refuses before it writes anything, and one small whole run."""
 import os
 import shlex

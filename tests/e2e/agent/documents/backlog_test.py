@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: replicator/health
 """A bid that travels for minutes is arriving. All views at both sites say for how long, and advise only waiting."""
 from backlog_case import MB, REPAIRS, BacklogCase

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: office/propose
 """Nothing proves which column holds the numbers of files. Packages are unproven until a person at a terminal confirms
 the files of three of them. A part of the bids is in a table that inherits. A file outside the packages is shown to

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with Lost.test_dropped_slot Lost.test_server_set_back Lost.test_only_an_error_of_the_slot_replaces_it
+# Tier: both, in the first with Lost.test_dropped_slot Lost.test_server_set_back
 """Changes between server and log were lost: somebody dropped the slot, a failover accepted loss, or the server
 was replaced by an old copy. The agent must notice this when it starts, report it, and make the log equal to
 the database again. An old copy waits for a person first. The earlier history stays."""

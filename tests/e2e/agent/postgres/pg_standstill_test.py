@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with Standstill.test_the_mirror_is_lost Standstill.test_failed_side_jobs_spare_the_stream
+# Tier: both, in the first with Standstill.test_the_mirror_is_lost
 """If SPSE stands still, `status` says that first, and its advice works. A failed side job spares the stream."""
 import pathlib
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """What PostgreSQL's stream does not tell is noticed: types and names that change the text of rows which nobody
 wrote, and a publication that somebody has changed."""
 from cluster import main, payload_of, say, wait_for

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: office/propose
 """One tender names the packages, whose rows name folders. Later a new column and a new table lead to files, and the
 printed command mends the mapping."""

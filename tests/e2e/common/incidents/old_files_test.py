@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """A hundred overwritten old files of packages are an incident, whatever their share is. Other files need the share."""
 import os
 import time

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """Damaged documents: one `kembarctl verify` finds missing, truncated and altered chunks on a node's disk and
 names their packages. The node fetches them again from the other site.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: both, in the first with Outage.test_a_bid_comes_back_and_then_the_office_burns
 # Subjects: agent replicator/core
 """The office goes on recording while the link is down, and nothing claims that Jambi has those records."""
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with AskedTest.test_from_the_rehearsal_to_the_retired_agent
+# Tier: long
 # Subjects: office/drills
 """A person at a terminal is asked once about what is in the way, and the planned takeover retires the old agent."""
 import os

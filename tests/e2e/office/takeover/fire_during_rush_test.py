@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: replicator/health node/http kembarctl
 """Tebo burns down just before a deadline, while large bids are on a slow link. The committees know their tenders only
 by code and title, so the takeover, `status`, the page and the outage report must all name them in that way."""

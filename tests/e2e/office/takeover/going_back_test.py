@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: common/incidents
 """After ransomware, a takeover leads to a safe office with the good files."""
 from cluster import main

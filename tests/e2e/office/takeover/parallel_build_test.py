@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with ParallelBuild.test_a_lost_connection_and_a_kill
+# Tier: long
 # Subjects: office/rebuild restore/rows
 """A takeover builds its database over several connections. No interruption leaves a part of it for SPSE."""
 import shutil

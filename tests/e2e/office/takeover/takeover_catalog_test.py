@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """The moment passes a row only with its schema, and no migration takes safe rows away unnoticed."""
 from catalog_case import MOVE, CatalogCase
 from cluster import main

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """`takeover` names the bids that a later change has spoiled, and its commands bring them back."""
 import datetime
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with OwnSlotTest.test_only_the_configured_slot_is_dropped
+# Tier: long
 # Subjects: common/postgres office/rebuild
 """A takeover rebuilds SPSE's own server, whose agent has a replication slot with a name of the office's choice."""
 from pathlib import Path

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: both, in the first with KEMBAR_SEED=1 KEMBAR_ROUNDS=6
+# Tier: long
 # Subjects: restore/changes restore/repair
 """An application edits its data. Then comes a mistake or an uneven attack, and a person types the printed commands.
 Afterwards each row opens the file that was sent, or the output has named that file. No row is doubled, and no later

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 # Subjects: agent/postgres restore/changes
 """A table that is reloaded from a dump loses its newest rows. Every command says so, and leads back to them."""
 from cluster import main

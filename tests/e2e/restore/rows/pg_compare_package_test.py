@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """`compare postgres --package` finds what the whole comparison finds in that package, and reads only its rows."""
 from cluster import main, wait_for
 from pg_case import DATABASE, CaptureTest

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-# Tier: first
+# Tier: long
 """The office is lost, and the mirror's disk has damaged two blocks. A restore and an export give all the rest."""
 import base64
 import glob
