@@ -224,7 +224,8 @@ work_ahead() {
   ahead_lint() { in_turn "$quickstart/lint" "${idle[@]}" tests/lint.py "$1" "$quickstart" "$jobs"; }
   {
     set +e
-    wants lint && ahead_lint tidy && ahead_lint gcc
+    # Most of g++'s work is one process, which would leave a processor idle at the end.
+    wants lint && ahead_lint gcc && ahead_lint tidy
     { wants sanitizer || wants fuzz; } && ahead_build asan all
     $long && wants sanitizer && ahead_build tsan all
     wants alone && ahead_build quickstart kembar_grpc_pch && ahead_lint alone
