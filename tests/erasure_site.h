@@ -120,12 +120,7 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
     };
     using enum ChunkSweep::Cause;
     if (here.KnowsCommitted()) RETURN_IF_ERROR(SweepMarked(this, {kWeek, wall_us()}, spare));
-    const ChunkSweep early{kGivenUp, wall_us(), uploads.TakeDue(here, wall_us())};
-    if (early.given_up.empty()) return {};
-    swept_.clear();
-    RETURN_IF_ERROR(SweepMarked(this, early, spare));
-    for (const Digest& chunk : swept_) RETURN_IF_ERROR(uploads.NoteUnwanted(this, chunk));
-    return {};
+    return SweepGivenUp(this, with_uploads_, here, wall_us(), spare);
   }
   std::set<Digest> Lacks() const {
     std::set<Digest> lacks;
@@ -224,9 +219,7 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
   Status Delete(std::span<const Digest> some, bool again, uint64_t ledger_index) override {
     if (ledger_.index < ledger_index) return {Code::kUnavailable, Msg::Plain("behind")};
     using enum ChunkSweep::Cause;
-    for (const Digest& chunk : some) {
-      if (!again) RETURN_IF_ERROR(uploads.NoteUnwanted(this, chunk));
-    }
+    if (!again) RETURN_IF_ERROR(NoteUnwanted(this, with_uploads_, some));
     return SweepThese(this, {again ? kErasureAgain : kErasure}, some);
   }
 
@@ -257,9 +250,10 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
   Status Erase(const Digest& chunk) override {
     if (chunks.contains(chunk)) on_delete(chunk);
     chunks.erase(chunk);
-    swept_.push_back(chunk);
+    gone_.push_back(chunk);
     return {};
   }
+  std::span<const Digest> gone() const override { return gone_; }
 
   const std::string name;
   // The disk.
@@ -302,7 +296,8 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
   merkle::Frontier frontier_;
   LedgerPosition ledger_;
   bool changed_ = true;
-  std::vector<Digest> swept_;  // also chunks that were lost before, as in the node's collector
+  std::vector<Digest> gone_;
+  const WithUploads with_uploads_ = [this](const auto& use) { use(uploads); };
 };
 
 // The frame of a draft. Its source is one that may write this item.

@@ -92,7 +92,7 @@ class ChunkCollector::Shelf final : public ChunkShelf {
     return {};
   }
 
-  const std::vector<Digest>& gone() const { return gone_; }  // the erased chunks
+  std::span<const Digest> gone() const override { return gone_; }
 
  private:
   ChunkIndex& index_;
@@ -171,26 +171,18 @@ std::set<std::string> ChunkCollector::LogsWithGivenUp() {
   return logs;
 }
 
-Status ChunkCollector::NoteUnwanted(const std::string& log, std::span<const Digest> digests) {
-  Shelf shelf(parts_, log);
-  return shelf.ChangeEach(digests, [&](const Digest& digest) {
+WithUploads ChunkCollector::UploadsOf(const std::string& log) {
+  return [this, log](const auto& use) {
     const MutexLock lock(&uploads_mutex_);
-    return uploads_[log].NoteUnwanted(&shelf, digest);
-  });
+    use(uploads_[log]);
+  };
 }
 
 Status ChunkCollector::CollectGivenUp(const std::string& log, const RecordsHere& here,
                                       int64_t now_us, const BlobStore::KeepNeededFn& keep_needed) {
-  MutexLock lock(&uploads_mutex_);
-  const ChunkSweep sweep{ChunkSweep::Cause::kGivenUp, now_us, uploads_[log].TakeDue(here, now_us)};
-  lock.Unlock();
-  if (sweep.given_up.empty()) return {};
   Shelf shelf(parts_, log);
-  Status swept = SweepMarked(&shelf, sweep, keep_needed);
-  if (swept.ok()) swept = NoteUnwanted(log, shelf.gone());
+  Status swept = SweepGivenUp(&shelf, UploadsOf(log), here, now_us, keep_needed);
   if (!shelf.gone().empty()) LogInfo("chunks_given_up log={} chunks={}", log, shelf.gone().size());
-  lock.Lock();
-  if (!swept.ok()) uploads_[log].SweepAgain();
   return swept;
 }
 
@@ -225,7 +217,7 @@ Result<std::set<std::string>> ChunkCollector::DeleteErased(const std::string& lo
                                                            bool again) {
   using enum ChunkSweep::Cause;
   Shelf shelf(parts_, log);
-  if (!again) RETURN_IF_ERROR(NoteUnwanted(log, digests));
+  if (!again) RETURN_IF_ERROR(NoteUnwanted(&shelf, UploadsOf(log), digests));
   RETURN_IF_ERROR(SweepThese(&shelf, {again ? kErasureAgain : kErasure}, digests));
   std::set<std::string> gone;
   for (const Digest& digest : shelf.gone()) gone.insert(ChunkKey({log, digest}));

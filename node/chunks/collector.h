@@ -72,7 +72,7 @@ class ChunkCollector {
  private:
   class Shelf;
 
-  Status NoteUnwanted(const std::string& log, std::span<const Digest> digests);
+  WithUploads UploadsOf(const std::string& log);
   std::set<PackId> Replaceable() const;
   // Appends these chunks of one log to its open pack.
   Status Move(std::vector<HeldChunk> chunks);

@@ -329,4 +329,24 @@ Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks
   return SweepThese(shelf, sweep, std::vector<Digest>(unneeded.begin(), unneeded.end()));
 }
 
+Status NoteUnwanted(ChunkShelf* shelf, const WithUploads& uploads, std::span<const Digest> chunks) {
+  return shelf->ChangeEach(chunks, [&](const Digest& chunk) {
+    Status noted;
+    uploads([&](ChunkUploads& mine) { noted = mine.NoteUnwanted(shelf, chunk); });
+    return noted;
+  });
+}
+
+Status SweepGivenUp(ChunkShelf* shelf, const WithUploads& uploads, const RecordsHere& here,
+                    int64_t now_us, const SpareChunks& spare) {
+  ChunkSweep sweep{ChunkSweep::Cause::kGivenUp, now_us};
+  uploads([&](ChunkUploads& mine) { sweep.given_up = mine.TakeDue(here, now_us); });
+  if (sweep.given_up.empty()) return {};
+  const size_t gone_before = shelf->gone().size();
+  Status swept = SweepMarked(shelf, sweep, spare);
+  if (swept.ok()) swept = NoteUnwanted(shelf, uploads, shelf->gone().subspan(gone_before));
+  if (!swept.ok()) uploads(&ChunkUploads::SweepAgain);
+  return swept;
+}
+
 }  // namespace kembar
