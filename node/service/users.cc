@@ -61,4 +61,10 @@ Status AsUser(const SystemUser& who, const std::function<Status()>& work) {
   return done;
 }
 
+Status AsPostgresUser(const std::function<Status()>& work) {
+  const std::optional<SystemUser> user = FindUser("postgres");
+  return user ? AsUser(*user, work)
+              : Status(Code::kNotFound, Msg("this server has no user postgres"));
+}
+
 }  // namespace kembar

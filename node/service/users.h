@@ -34,5 +34,7 @@ std::optional<SystemUser> ServiceUser();
 // Runs `work` as this user, with his groups and none of root's. kDenied: this process is neither
 // root nor that user.
 Status AsUser(const SystemUser& who, const std::function<Status()>& work);
+// The same as the owner of PostgreSQL, whom the server lets in without a password.
+Status AsPostgresUser(const std::function<Status()>& work);
 
 }  // namespace kembar

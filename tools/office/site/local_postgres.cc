@@ -34,12 +34,6 @@ using AdminConnection = std::unique_ptr<postgres::Connection>;
 constexpr std::string_view kSocketName = ".s.PGSQL.";
 constexpr std::string_view kHbaMark = "  # added by Kembar";
 
-Status AsPostgresUser(const std::function<Status()>& work) {
-  const std::optional<SystemUser> user = FindUser("postgres");
-  return user ? AsUser(*user, work)
-              : Status(Code::kNotFound, Msg("this server has no user postgres"));
-}
-
 Result<std::vector<std::string>> FirstColumn(postgres::Connection* connection,
                                              const std::string& sql) {
   ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(sql));

@@ -61,14 +61,14 @@ Status DetachFromServer(postgres::Connection* connection, const common::Postgres
   return connection->in_transaction() ? connection->Execute("COMMIT") : Status();
 }
 
+// `shut_out` is set if the step fails because the agent cannot log in.
 Status RemovalStep(const common::PostgresConfig& source, const std::string& file, bool detaches,
-                   bool lacks_role) {
+                   bool* shut_out) {
   const Msg way_out = Msg("if this server has no slot there any more: mv {} {}",
                           {ShellWord(file), ShellWord(file + ".retired")});
   GuardConnection guard_connection(source, GuardConnection::Kind::kOnce);
   const Status entered = guard_connection.Ask([](postgres::Connection*) { return Status(); });
   postgres::Connection* const connection = guard_connection.connection();
-  if (!entered.ok() && (!detaches || lacks_role)) return {};
   const auto must_stay = [&](const Status& why) {
     return why.Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
         .WithHint(why.code() == Code::kUnavailable
@@ -77,7 +77,8 @@ Status RemovalStep(const common::PostgresConfig& source, const std::string& file
                             {common::DropSlotHint(postgres::PlaceOfDsn(source.dsn), source.slot),
                              way_out}));
   };
-  if (!entered.ok()) return must_stay(entered);
+  *shut_out = detaches && !entered.ok();
+  if (!entered.ok()) return detaches ? must_stay(entered) : Status();
   const client::Deadline deadline = client::Deadline::After(kAgentGoesWithin);
   for (client::Backoff backoff;;) {
     RETURN_IF_ERROR(connection->Execute("SELECT pg_stat_clear_snapshot()"));
@@ -118,8 +119,7 @@ bool LacksRole(const std::string& dsn) {
     lacks = !found;
     return {};
   };
-  const std::optional<SystemUser> owner = FindUser("postgres");
-  return owner && !keywords.contains("service") && AsUser(*owner, ask).ok() && lacks;
+  return !keywords.contains("service") && AsPostgresUser(ask).ok() && lacks;
 }
 
 }  // namespace
@@ -130,12 +130,14 @@ Status PrepareRemoval(const common::AgentConfig& config, const std::string& file
     return {Code::kInvalid, Msg("--removal takes check or release, not {}", {step})};
   }
   if (!config.postgres) return {};
-  const bool detaches = step == "release";
-  const bool lacks_role = detaches && LacksRole(config.postgres->dsn);
-  const auto work = [&] { return RemovalStep(*config.postgres, file, detaches, lacks_role); };
+  bool shut_out = false;
+  const auto work = [&] {
+    return RemovalStep(*config.postgres, file, step == "release", &shut_out);
+  };
   // PostgreSQL knows the agent by the name of its user.
   const std::optional<SystemUser> user = ServiceUser();
-  return user ? AsUser(*user, work) : work();
+  const Status done = user ? AsUser(*user, work) : work();
+  return shut_out && LacksRole(config.postgres->dsn) ? Status() : done;
 }
 
 }  // namespace kembar::agent
