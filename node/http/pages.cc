@@ -7,6 +7,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/json.h"
 #include "replicator/health/alarms/site_contacts.h"
 
 namespace kembar {
@@ -47,9 +48,7 @@ HttpAnswer AskLog(const NodeSnapshot& snapshot, const HttpQuery& query,
     json["lag_seconds"] = nullptr;
     if (lag_ms >= 0) json["lag_seconds"] = static_cast<double>(lag_ms) / 1'000;
   }
-  return {.body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n",
-          .status = yes ? 200 : 503,
-          .type = "application/json"};
+  return {.body = JsonLine(json) + "\n", .status = yes ? 200 : 503, .type = "application/json"};
 }
 
 bool IsWritablePrimary(const ReplicaStatus& status) {

@@ -11,6 +11,7 @@
 #include "node/view/outage.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
@@ -63,7 +64,7 @@ class StatementWriter : PageWording {
       out_.origin +=
           Say(MsgPattern(" It is as of record {}."), {Number(access_.context.scope.as_of)});
     }
-    out_.facts = facts_.dump(-1, ' ', false, StatedFacts::error_handler_t::replace);
+    out_.facts = JsonLine(facts_);
     return std::move(out_);
   }
 

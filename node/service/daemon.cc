@@ -39,6 +39,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/json.h"
 
 namespace kembar {
 namespace {
@@ -248,9 +249,7 @@ nlohmann::ordered_json JsonOfCheck(const CheckResult& check) {
   return one;
 }
 
-std::string LineOfJson(const nlohmann::ordered_json& json) {
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
-}
+std::string LineOfJson(const nlohmann::ordered_json& json) { return JsonLine(json) + "\n"; }
 
 std::string ChecksJson(const std::vector<CheckResult>& checks) {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();

@@ -260,7 +260,7 @@ std::optional<Refusal> PostWebhook(const WebhookConfig& hook, const std::string&
   nlohmann::json json = ParseJson(hook.fields);
   if (!json.is_object()) return Refusal{Msg("its fields cannot be written as JSON").English()};
   json[hook.text_key] = text;
-  const std::string body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const std::string body = JsonLine(json);
   std::string reply;
   CurlTransfer transfer(hook.url, "http,https");
   SetPatience(&transfer);

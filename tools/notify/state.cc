@@ -390,7 +390,7 @@ std::string EncodeNotifyState(const NotifyState& state) {
   }
   for (const auto& [address, node] : state.hub_nodes)
     all["hub_nodes"][address] = {{"name", node.name}, {"offices", node.offices}};
-  return all.dump(-1, ' ', false, json::error_handler_t::replace);
+  return JsonLine(all);
 }
 
 NotifyState DecodeNotifyState(std::string_view text) {

@@ -210,7 +210,7 @@ std::string EncodeTrouble(const std::vector<Alarm>& alarms) {
     if (alarm.subjects.empty()) continue;
     list.back()["subjects"] = FewSubjects(alarm.subjects, kSubjectBytesMax);
   }
-  return list.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonLine(list);
 }
 
 std::vector<Alarm> DecodeTrouble(std::string_view payload, const std::string& source) {

@@ -145,7 +145,7 @@ std::string AcceptanceKey(std::string_view id) {
 std::string EncodeGapConsent(const GapConsent& acceptance) {
   const nlohmann::ordered_json json = {
       {"by", acceptance.by}, {"reason", acceptance.reason}, {"gaps", acceptance.gaps}};
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 std::optional<GapConsent> DecodeGapConsent(std::string_view payload) try {

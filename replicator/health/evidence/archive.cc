@@ -42,7 +42,7 @@ std::string EncodeArchiveReport(const ArchiveReport& report) {
                                        {"renewal", report.renewal},
                                        {"disk", report.disk},
                                        {"mount_point", report.mount_point}};
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 ArchiveReport DecodeArchiveReport(std::string_view payload) try {

@@ -77,7 +77,7 @@ std::string EncodeDrill(const Drill& drill) {
                      {"files", drill.files},
                      {"troubles", drill.troubles},
                      {"kind", kDrillKinds.at(static_cast<size_t>(drill.kind))}};
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
@@ -109,7 +109,7 @@ Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
 }
 
 std::string EncodeReadiness(const std::vector<std::string>& lacks) {
-  return Json{{"lacks", lacks}}.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonLine(Json{{"lacks", lacks}});
 }
 
 std::vector<std::string> DecodeReadiness(std::string_view payload) try {

@@ -25,12 +25,12 @@ void CopyPace::Add(uint64_t bytes, int64_t now_us) {
 
 int64_t CopyPace::SecondsFor(uint64_t bytes, int64_t now_us) const {
   const auto first = std::ranges::lower_bound(samples_, now_us - kWindowUs, {}, &Sample::time_us);
-  if (first == samples_.end() || first->total == total_) return 0;
+  if (first == samples_.end()) return 0;
   const double seconds = static_cast<double>(now_us - first->time_us) / 1e6;
   // Bytes count when their chunk is whole, so a few small files say nothing about the link.
   const uint64_t moved = total_ - first->total;
-  if (seconds < kPaceKnownAfterS || moved < std::min<uint64_t>(kChunkBytesMax, bytes / 100))
-    return 0;
+  const uint64_t enough = std::clamp<uint64_t>(bytes / 100, 1, kChunkBytesMax);
+  if (seconds < kPaceKnownAfterS || moved < enough) return 0;
   const double times = static_cast<double>(bytes) / static_cast<double>(moved);
   return static_cast<int64_t>(std::min(std::ceil(seconds * times), kPaceSecondsMax));
 }

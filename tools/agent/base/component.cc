@@ -16,6 +16,7 @@
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/json.h"
 #include "replicator/health/diagnosis/steps.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/common/client/cluster.h"
@@ -135,8 +136,7 @@ HttpAnswer AlarmsJsonOf(const std::vector<ComponentReport>& reports) {
       page[IsNote(alarm) ? "notes" : "alarms"].push_back(std::move(one));
     }
   }
-  return {.body = page.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n",
-          .type = "application/json"};
+  return {.body = JsonLine(page) + "\n", .type = "application/json"};
 }
 
 void SourceMetrics::Health(const ComponentReport& report,

@@ -37,7 +37,7 @@ std::string PlaceItem(std::string_view source, const std::string& path) {
 std::string EncodePlace(const std::string& path, const Place& place) {
   nlohmann::ordered_json json = {{"path", EncodedPlacePath(path)}, {"owner", place.owner}};
   if (place.directory) json["directory_mode"] = std::format("{:04o}", place.mode);
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 std::optional<std::pair<std::string, Place>> DecodePlace(std::string_view payload) try {

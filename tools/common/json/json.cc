@@ -4,6 +4,7 @@
 #include "proto/wire/convert.h"
 #include "replicator/base/base64.h"
 #include "replicator/base/check.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record_time.h"
@@ -22,7 +23,7 @@ void MakeEnglish(Json* json) {
 
 std::string Dump(Json json) {
   MakeEnglish(&json);
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 Msg MsgOf(const Json& json) {

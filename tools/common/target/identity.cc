@@ -11,7 +11,7 @@ std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
   const nlohmann::ordered_json json = {{"system_identifier", identity.system_identifier},
                                        {"timeline", identity.timeline},
                                        {"database", identity.database}};
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 postgres::SystemIdentity DecodeIdentity(const std::string& payload) try {

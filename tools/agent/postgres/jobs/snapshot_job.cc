@@ -10,6 +10,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "tools/common/postgres/ownership.h"
 
@@ -47,7 +48,7 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
   }
   const nlohmann::ordered_json audit = {
       {"lsn", capture::FormatLsn(lsn)}, {"time", JsonTime(time_us)}, {"tables", std::move(list)}};
-  return audit.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return JsonLine(audit);
 }
 
 // The server goes on creating a slot for a connection that has ended, for as long as it waits for

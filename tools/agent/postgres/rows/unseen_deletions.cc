@@ -55,7 +55,7 @@ std::string EncodeUnseen(const UnseenNote& note) {
                        {"outside", note.suspect->outside},
                        {"counted", note.suspect->counted}};
   }
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 UnseenNote DecodeUnseen(std::string_view payload) try {
