@@ -40,11 +40,6 @@ Status CheckHubNode(const std::string& text) {
           Msg("write e.g. \"hub1=10.3.0.5:7401\"")};
 }
 
-Status CheckProgram(const std::string& text) {
-  if (text.starts_with('/')) return {};
-  return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(text)})};
-}
-
 std::vector<ConfigKey> NodeKeys(NodeConfig* c) {
   return {
       {"name", &c->name, kValidName, "the node's own name; it cannot be changed later", "tebo"},
@@ -131,11 +126,8 @@ std::vector<ConfigKey> ShareKeys(LogShare* share) {
 
 std::vector<ConfigKey> HookKeys(HookConfig* hook) {
   return {
-      {"program",
-       &hook->program,
-       {.text = "an absolute path", .check = CheckProgram},
-       "it gets the change as arguments; no shell is used",
-       "/usr/local/bin/kembar-role"},
+      {"program", &hook->program, kAbsolutePath,
+       "it gets the change as arguments; no shell is used", "/usr/local/bin/kembar-role"},
       {"timeout_s", &hook->timeout_s, Between(1, 3'600), "after this time it is killed"},
   };
 }

@@ -41,6 +41,11 @@ Status CheckDial(const std::string& text) {
   return {Code::kInvalid, Msg("{} has port 0, which nobody can connect to", {Quoted(text)})};
 }
 
+Status CheckAbsolute(const std::string& text) {
+  if (text.starts_with('/')) return {};
+  return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(text)})};
+}
+
 Status CheckLogLevel(const std::string& text) {
   for (const char* level : {"debug", "info", "warn", "error", "off"}) {
     if (text == level) return {};
@@ -237,6 +242,7 @@ constinit const ConfigRange kNotEmpty{
     .text = "text", .check = [](const std::string& text) {
       return text.empty() ? Status(Code::kInvalid, Msg("is empty")) : Status();
     }};
+constinit const ConfigRange kAbsolutePath{.text = "an absolute path", .check = CheckAbsolute};
 constinit const ConfigRange kValidName{.text = "1 to 63 letters, digits, '-', '_', '.'",
                                        .check = CheckName};
 constinit const ConfigRange kListen{.text = "HOST:PORT", .check = CheckListen};

@@ -42,6 +42,7 @@ constexpr ConfigRange BytesBetween(int64_t min, int64_t max) {
 }
 extern const ConfigRange kAnyText;
 extern const ConfigRange kNotEmpty;
+extern const ConfigRange kAbsolutePath;
 extern const ConfigRange kValidName;  // the name of a node, an agent or a source
 extern const ConfigRange kListen;     // HOST:PORT of a server; port 0: any free port
 extern const ConfigRange kDial;       // HOST:PORT that others connect to

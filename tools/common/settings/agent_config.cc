@@ -54,13 +54,7 @@ Status CheckSource(const std::string& text, std::string_view kind, const Msg& wh
           Msg("write e.g. source = \"{}epns_prod\"", {kind})};
 }
 
-Status CheckDirectory(const std::string& text) {
-  if (text.starts_with('/')) return {};
-  return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(text)})};
-}
-
 constinit const ConfigRange kDsn{.text = "a connection string of libpq", .show = SafeDsn};
-constinit const ConfigRange kDirectory{.text = "an absolute path", .check = CheckDirectory};
 constinit const ConfigRange kTables{
     .text = "a list of `SCHEMA.TABLE` with `*` and `?`",
     .check = [](const std::string& text) { return ParseTableName(text).status(); }};
@@ -135,7 +129,7 @@ std::vector<ConfigKey> PostgresKeys(PostgresConfig* c) {
       {"retained_wal_max", &c->retained_wal_max_bytes, BytesBetween(0, 1024 * kTiB),
        "the guard also acts when the slot keeps this much; 0: only if nothing else protects the "
        "disk"},
-      {"wal_dir", &c->wal_dir, kDirectory,
+      {"wal_dir", &c->wal_dir, kAbsolutePath,
        "a directory on the disk of the server's WAL; empty: ask the server"},
       {"lag_warn_s", &c->lag_warn_s, kLag,
        "a warning when the log is this far behind the database"},
@@ -155,7 +149,7 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
   files::SourceOptions* o = &c->options;
   return {
       {"name", &o->name, kValidName, "the source is `documents/NAME`", "file_prod"},
-      {"dir", &o->dir, kDirectory, "the uploads directory; one for each agent",
+      {"dir", &o->dir, kAbsolutePath, "the uploads directory; one for each agent",
        "/home/file/file_prod"},
       {"settle_ms", &o->settle_ms, Between(0, 3'600'000),
        "how long a file must stay unchanged before it is recorded"},
@@ -198,7 +192,7 @@ std::vector<ConfigKey> DatabaseStandbyKeys(DatabaseStandbyConfig* c) {
 
 std::vector<ConfigKey> DirectoryStandbyKeys(DirectoryStandbyConfig* c) {
   return {
-      {"dir", &c->options.dir, kDirectory,
+      {"dir", &c->options.dir, kAbsolutePath,
        "the warm directory, empty at first; the agent must be allowed to write there",
        "/home/file/file_siaga"},
       {"source", &c->source, kFileSource, "the captured directory; empty: the only one in the log"},

@@ -23,11 +23,6 @@ log = {}
 # owner = "appserv"
 )";
 
-Status CheckAbsolute(const std::string& path) {
-  if (path.starts_with('/')) return {};
-  return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(path)})};
-}
-
 Result<TakeoverConfig> ParseTakeoverConfig(const std::string& text, const std::string& path) {
   TakeoverConfig config;
   config.exists = true;
@@ -51,7 +46,6 @@ std::string WithTakeoverKey(const std::string& text, const std::string& key,
 }  // namespace
 
 std::vector<ConfigKey> TakeoverKeys(TakeoverConfig* config) {
-  constexpr ConfigRange kAbsolute{.text = "an absolute path", .check = CheckAbsolute};
   std::vector<ConfigKey> keys = {
       {"log", &config->options.log, kAnyText,
        "`--log`: the office to restore; empty: the site's only log"},
@@ -61,7 +55,7 @@ std::vector<ConfigKey> TakeoverKeys(TakeoverConfig* config) {
   for (const TakeoverOption& option : TakeoverOptionTable()) {
     const auto add = [&](auto member) {
       keys.push_back({option.key, &(config->options.*member),
-                      option.key == "dir" ? kAbsolute : kAnyText, option.key_help});
+                      option.key == "dir" ? kAbsolutePath : kAnyText, option.key_help});
     };
     if (!option.key.empty()) std::visit(add, option.value);
   }
