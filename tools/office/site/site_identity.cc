@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "node/service/config_file.h"
+#include "node/service/data_mount.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "proto/wire/identity.h"
@@ -66,13 +67,6 @@ bool BringsOtherLog(const v1::StatusResponse& here, const std::vector<std::strin
 bool MayBeThere(const std::string& path) {
   std::error_code error;
   return std::filesystem::exists(path, error) || error;
-}
-
-bool IsLockedByNode(const std::string& data) {
-  const Fd file(::open((data + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC));
-  struct flock lock = {};
-  lock.l_type = F_WRLCK;
-  return file.ok() && ::fcntl(file.get(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
 // A node calls its signing keys INSTITUTION/NODE, or NODE (docs/internals/formats.md).
@@ -216,7 +210,7 @@ Result<LocalSite> ReadLocalSite(const NewSite& site) {
   found.configured = IsConfigured(site.dir);
   if (found.configured) return found;
   const std::string data = BesideFile(site.data, site.dir + "/kembard.toml");
-  if (IsLockedByNode(data)) found.in_use = data;
+  if (IsDataDirectoryOpen(data)) found.in_use = data;
   if (DaemonRunsIn("kembard", site.dir)) found.in_use = site.dir;
   // Keys that were only made are not in force. Neither are those of an installation that was agreed
   // and then interrupted.
