@@ -28,11 +28,6 @@ nlohmann::json StageRow(std::string_view payload) {
   return ParseJson(payload);
 }
 
-std::string ColumnText(const nlohmann::json& row, const std::string& column) {
-  const auto value = row.find(column);
-  return value != row.end() && value->is_string() ? value->get<std::string>() : "";
-}
-
 // Reads a date or a timestamp as PostgreSQL writes it. `zone` is for one that names none.
 std::optional<int64_t> StageTime(std::string text, const std::string& zone, bool is_end) {
   if (IsDate(text)) text += is_end ? " 23:59:59" : " 00:00:00";
@@ -188,10 +183,10 @@ class DetailsReader {
     }
     const ScheduleRule& rule = wanted.rule->schedule;
     const nlohmann::json row = StageRow(payload);
-    const auto begins = StageTime(ColumnText(row, rule.begins), settings_.zone, false);
-    const auto ends = StageTime(ColumnText(row, rule.ends), settings_.zone, true);
+    const auto begins = StageTime(TextAt(row, rule.begins), settings_.zone, false);
+    const auto ends = StageTime(TextAt(row, rule.ends), settings_.zone, true);
     if (!begins || !ends) return;  // the stage is not planned yet
-    wanted.tender->stages.push_back({ColumnText(row, rule.stage), *begins, *ends});
+    wanted.tender->stages.push_back({TextAt(row, rule.stage), *begins, *ends});
   }
 
   const Store& store_;
@@ -216,7 +211,7 @@ uint32_t HashOfRowKey(std::string_view item) {
 }
 
 std::string ColumnOfRow(std::string_view payload, const std::string& column) {
-  return ColumnText(StageRow(payload), column);
+  return TextAt(StageRow(payload), column);
 }
 
 Result<std::vector<TenderSummary>> SummarizeTenders(const Store& store,
