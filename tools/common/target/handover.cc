@@ -265,8 +265,7 @@ Status ResumeSource(const client::LogHandle& handle, const std::string& source) 
 Result<SourceWriter> WriterOf(const client::LogHandle& handle, const std::string& source) {
   ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
   const WriterInstance instance = items.claim.value_or(WriterClaim()).instance;
-  return SourceWriter{items.id(), instance.host, instance.place, items.IsStopped(),
-                      items.IsMoving(WallUs())};
+  return SourceWriter{items.id(), instance.host, instance.place};
 }
 
 Status ForgetRefusals(const client::LogHandle& handle) {

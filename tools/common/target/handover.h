@@ -70,8 +70,6 @@ struct SourceWriter {
   std::string id;     // it changes when another agent takes the source; empty: no agent has said it
   std::string host;   // the name of the agent's machine
   std::string place;  // the directory, or the database as "host=H port=P dbname=D"
-  bool stopped = false;
-  bool moving = false;  // the next agent may take it
 };
 Result<SourceWriter> WriterOf(const client::LogHandle& handle, const std::string& source);
 

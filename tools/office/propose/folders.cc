@@ -36,7 +36,6 @@ std::map<std::string, FolderGroup> FolderGroups(const FileIndex& index,
     }
     FolderGroup& group = groups[key];
     for (const std::string& one : parts) group.above = one == "*" ? group.above : one;
-    group.pattern = std::move(parts);
     group.files.emplace_back(std::move(part), file);
   }
   return groups;

@@ -20,7 +20,6 @@ enum class FileUseState : uint8_t { kUnnamed, kNamed };
 // The files that no row names, whose paths have this beginning before some part.
 struct FolderGroup {
   std::string above;  // the name of the folder before that part, if all have the same
-  std::vector<std::string> pattern;
   std::vector<std::pair<std::string, uint32_t>> files;  // each with that part
 };
 

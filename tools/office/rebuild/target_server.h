@@ -30,7 +30,6 @@ class TargetServer {
 
   // Whether it is the server of this machine, which Kembar may configure and restart.
   bool local() const { return dsn_.empty(); }
-  const std::string& port() const { return port_; }
   // The connection to a database that belongs to no office.
   postgres::Connection* admin() const { return admin_.get(); }
   Result<std::unique_ptr<postgres::Connection>> Connect(const std::string& database) const;
