@@ -85,16 +85,11 @@ Status Unreadable(const Msg& what) {
           Msg("check that the endpoint is that of an S3 server")};
 }
 
-// With encoding-type=url, keys are written as in a form, where '+' is a space.
-std::string FromForm(std::string text) {
-  std::ranges::replace(text, '+', ' ');
-  return PercentToBytes(text);
-}
-
 Result<ObjectInfo> ReadEntry(const Element& entry, bool encoded) {
   ObjectInfo info{.name = {entry.Text("Key"), entry.Text("VersionId")},
                   .newest = entry.Text("IsLatest") != "false"};
-  if (encoded) info.name.key = FromForm(info.name.key);
+  // With encoding-type=url, keys are written as in a form.
+  if (encoded) info.name.key = FormToBytes(info.name.key);
   const std::string size = entry.Text("Size");
   const auto number = std::from_chars(size.data(), size.data() + size.size(), info.size);
   const Result<int64_t> modified = ParseTime(entry.Text("LastModified"));
@@ -109,8 +104,8 @@ Result<ObjectInfo> ReadEntry(const Element& entry, bool encoded) {
 // Some servers encode the keys of a page, but not the key at which the next one begins.
 std::string NextKey(const Element& root, bool encoded) {
   std::string next = root.Text("NextKeyMarker");
-  const auto is_next = [&next](const Element& one) { return FromForm(one.Text("Key")) == next; };
-  return !encoded || std::ranges::any_of(root.children, is_next) ? next : FromForm(next);
+  const auto is_next = [&next](const Element& one) { return FormToBytes(one.Text("Key")) == next; };
+  return !encoded || std::ranges::any_of(root.children, is_next) ? next : FormToBytes(next);
 }
 
 // Servers write the characters of a key into a listing even if XML cannot hold them.

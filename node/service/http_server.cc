@@ -23,13 +23,6 @@ constexpr unsigned kBrowserIdleSeconds = 15;
 constexpr size_t kFormBytesMax = 4'096;
 constexpr char kTlsVersions[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA";
 
-// Decodes one name or value of a form.
-std::string Decode(std::string_view text) {
-  std::string plain(text);
-  std::replace(plain.begin(), plain.end(), '+', ' ');
-  return PercentToBytes(plain);
-}
-
 // Reads the fields of a form: "lang=id&log=tebo".
 HttpQuery ParseQuery(std::string_view text) {
   HttpQuery query;
@@ -37,8 +30,8 @@ HttpQuery ParseQuery(std::string_view text) {
     const std::string_view one = text.substr(0, text.find('&'));
     text.remove_prefix(std::min(one.size() + 1, text.size()));
     const size_t equals = std::min(one.find('='), one.size());
-    query.emplace(Decode(one.substr(0, equals)),
-                  Decode(one.substr(std::min(equals + 1, one.size()))));
+    query.emplace(FormToBytes(one.substr(0, equals)),
+                  FormToBytes(one.substr(std::min(equals + 1, one.size()))));
   }
   return query;
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/base/bytes.h"
 
+#include <algorithm>
+
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 
@@ -76,6 +78,12 @@ std::string PercentToBytes(std::string_view text) {
     if (encoded) i += 2;
   }
   return out;
+}
+
+std::string FormToBytes(std::string_view text) {
+  std::string plain(text);
+  std::ranges::replace(plain, '+', ' ');
+  return PercentToBytes(plain);
 }
 
 }  // namespace kembar

@@ -102,5 +102,7 @@ std::optional<std::string> FromHex(std::string_view hex);
 void AppendPercent(char c, std::string* out);
 // Replaces each "%XX" by its byte. Everything else stays.
 std::string PercentToBytes(std::string_view text);
+// The same for a name or value of a form, where '+' is a space.
+std::string FormToBytes(std::string_view text);
 
 }  // namespace kembar
