@@ -34,6 +34,10 @@ size_t EditDistance(std::string_view a, std::string_view b) {
 
 }  // namespace
 
+std::string KeyLine(std::string_view key, std::string_view value) {
+  return value.empty() ? "" : std::string(key) + " = " + Quoted(value) + "\n";
+}
+
 std::string_view NearestWord(std::string_view word, const std::vector<std::string_view>& known) {
   std::string_view best;
   size_t distance = std::max<size_t>(2, word.size() / 3) + 1;

@@ -39,6 +39,8 @@ std::string SizeText(uint64_t bytes);
 
 // The text in quotes, escaped as TOML requires.
 std::string Quoted(std::string_view text);
+// Returns the line `key = "value"`, or nothing if the value is empty.
+std::string KeyLine(std::string_view key, std::string_view value);
 
 // The one of `known` that resembles `word` most; empty if none does.
 std::string_view NearestWord(std::string_view word, const std::vector<std::string_view>& known);

@@ -7,13 +7,6 @@
 #include "tools/common/postgres/dsn.h"
 
 namespace kembar::common {
-namespace {
-
-std::string TomlLine(const std::string& key, const std::string& value) {
-  return value.empty() ? "" : key + " = " + Quoted(value) + "\n";
-}
-
-}  // namespace
 
 AgentConfig WithDsnsOfService(AgentConfig config) {
   if (config.postgres) config.postgres->dsn = postgres::DsnOfService(config.postgres->dsn);
@@ -42,11 +35,11 @@ std::string AgentFileText(const std::string& command, const NewAgent& agent) {
   const auto quote = [](std::string* list, const std::string& node) { *list += Quoted(node); };
   std::string text =
       "# Written by kembarctl " + command + ". Every key: docs/reference/agent.md\n[agent]\n" +
-      TomlLine("name", agent.name) + "nodes = [" + absl::StrJoin(agent.nodes, ", ", quote) + "]\n" +
-      TomlLine("log", agent.log) + TomlLine("http", agent.http);
+      KeyLine("name", agent.name) + "nodes = [" + absl::StrJoin(agent.nodes, ", ", quote) + "]\n" +
+      KeyLine("log", agent.log) + KeyLine("http", agent.http);
   if (!agent.tls.certificate.empty()) {
-    text += "\n[tls]\n" + TomlLine("certificate", agent.tls.certificate) +
-            TomlLine("key", agent.tls.key) + TomlLine("authorities", agent.tls.authorities);
+    text += "\n[tls]\n" + KeyLine("certificate", agent.tls.certificate) +
+            KeyLine("key", agent.tls.key) + KeyLine("authorities", agent.tls.authorities);
   }
   return text + SourceSections(agent.sources);
 }
@@ -55,9 +48,9 @@ std::string SourceSections(const std::vector<AgentSource>& sources) {
   std::string text;
   for (const AgentSource& source : sources) {
     text += source.is_database() ? "\n[postgres]\n" : "\n[documents]\n";
-    text += TomlLine("name", source.source.substr(source.source.find('/') + 1));
-    text += TomlLine(source.is_database() ? "dsn" : "dir", source.place);
-    if (!source.mapping.empty()) text += TomlLine("mapping", source.MappingFile());
+    text += KeyLine("name", source.source.substr(source.source.find('/') + 1));
+    text += KeyLine(source.is_database() ? "dsn" : "dir", source.place);
+    if (!source.mapping.empty()) text += KeyLine("mapping", source.MappingFile());
     for (const auto& [key, value] : source.keys)
       text.append(key).append(" = ").append(value) += "\n";
   }

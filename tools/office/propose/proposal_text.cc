@@ -120,10 +120,6 @@ std::string RestText(const Proposal& proposal) {
 
 }  // namespace
 
-std::string KeyLine(std::string_view key, std::string_view value) {
-  return value.empty() ? "" : std::string(key) + " = " + Quoted(value) + "\n";
-}
-
 std::string RuleLines(const ProposedRule& rule) {
   return "[[" + rule.kind + "]]\n" + KeyLine("table", rule.table) + rule.keys;
 }

@@ -9,13 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "replicator/base/config_text.h"
 #include "tools/office/propose/file_tables.h"
 #include "tools/office/propose/propose.h"
 
 namespace kembar::propose {
-
-// Returns the line `key = "value"`, or nothing if the value is empty.
-std::string KeyLine(std::string_view key, std::string_view value);
 
 std::string FilesEvidence(const FileTable& table);
 // The keys of [[files]], but for `table` and `number`.
