@@ -29,11 +29,6 @@ bool IsCompleteUpload(const LoggedContent& content) {
   return !content.document.open && content.document.size > 0;
 }
 
-bool IsFromCapturedFolder(const LoggedContent& content) {
-  const std::string& source = content.document.source;
-  return source.empty() || source.starts_with(kDocumentsSources);
-}
-
 // When the next version of its path was recorded.
 int64_t SupersededUs(const LoggedContent& content, const std::vector<LoggedVersion>& versions) {
   const auto next = std::ranges::find(versions, content.until + 1, &LoggedVersion::index);
@@ -66,7 +61,7 @@ std::optional<GoodVersion> ChooseGoodVersion(std::vector<LoggedVersion> versions
   const LoggedContents contents = ContentsOf(versions);
   const auto is_later = [&rule](const auto& one) { return one.index > rule.last_good; };
   if (contents.empty() || std::ranges::none_of(versions, is_later)) return std::nullopt;
-  if (!IsFromCapturedFolder(contents.front())) return std::nullopt;
+  if (!contents.front().document.IsFromDirectory()) return std::nullopt;
 
   const LoggedContent* const before = ContentLivingAt(contents, versions, rule.last_good);
   const LoggedContent* const logged = ContentLivingAt(contents, versions, rule.as_of);
@@ -100,7 +95,7 @@ std::optional<LoggedContent> VersionBeforeSuspectChange(const std::vector<Logged
   if (!is_deleted && IsProvenByHash(*taken, stated)) return std::nullopt;
   LoggedContents lost;
   for (const LoggedContent& one : contents) {
-    if (!IsCompleteUpload(one) || !IsFromCapturedFolder(one)) continue;
+    if (!IsCompleteUpload(one) || !one.document.IsFromDirectory()) continue;
     if (!is_deleted && one.document.sha256 == taken->document.sha256) {
       // The file has got an earlier content back, so somebody has repaired it.
       if (!lost.empty() && MismatchOf(one, stated) == Flaw::kNone) return std::nullopt;

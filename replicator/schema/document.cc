@@ -12,6 +12,7 @@
 
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
+#include "replicator/schema/items.h"
 #include "replicator/schema/json_text.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
@@ -138,6 +139,10 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
 };
 
 }  // namespace
+
+bool Document::IsFromDirectory() const {
+  return source.empty() || source.starts_with(kDocumentsSources);
+}
 
 uint64_t Document::ChunkBytes(size_t number) const {
   CHECK(number < ChunkCount(size));

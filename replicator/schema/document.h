@@ -39,6 +39,9 @@ struct Document {
 
   int64_t ReceivedUs(int64_t record_us) const { return received_us != 0 ? received_us : record_us; }
   uint64_t ChunkBytes(size_t number) const;  // the size of `chunks[number]`
+  // Whether it was captured from a directory. Attachments of an import were not. A document that
+  // names no source counts as captured.
+  bool IsFromDirectory() const;
   bool operator==(const Document&) const = default;
 };
 

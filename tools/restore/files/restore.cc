@@ -336,12 +336,6 @@ std::span<const files::PlacedDocument> TakeRun(std::span<const files::PlacedDocu
   return std::exchange(*left, left->subspan(count)).first(count);
 }
 
-// Whether the document was captured from a directory. Attachments of an import were not. A document
-// that names no source counts as captured.
-bool IsFromDirectory(const Document& document) {
-  return document.source.empty() || document.source.starts_with(kDocumentsSources);
-}
-
 // Names the differences between a file and its document, as in FileFinding::what.
 std::string Differences(const files::Tree& tree, const files::FileFacts& facts,
                         const Document& document, const PreservedAttributes& keeps) {
@@ -583,7 +577,7 @@ Result<std::vector<FileFinding>> CompareDocuments(
       finding.what = Differences(tree, at->second, document, keeps);
       finding.state = finding.what.empty() ? FileState::kIdentical : FileState::kDiffers;
       scan.files.erase(at);
-    } else if (!IsFromDirectory(document)) {
+    } else if (!document.IsFromDirectory()) {
       continue;
     }
     findings.push_back(std::move(finding));
