@@ -19,8 +19,7 @@ Result<std::shared_ptr<const ChunksToErase::OfLog>> ChunksToErase::Read(const St
   if (last_ == nullptr || last_->puts != ordered.puts) {
     for (const auto& [put, order] : ordered.puts) {
       ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, put));
-      for (const Digest& chunk : ChunksNamedBy(record.kind, record.item, record.payload))
-        ordered.chunks.insert(chunk);
+      ordered.chunks.insert_range(ChunksNamedBy(record.kind, record.item, record.payload));
     }
     last_ = std::make_shared<const OfLog>(std::move(ordered));
   }

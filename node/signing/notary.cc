@@ -248,9 +248,7 @@ void CheckpointNotary::Put(const std::string& log, const Status& fault) {
   const LogSigner& signer = SignerOf(log);
   files_.Put(log, signer);
   SigningFacts facts = signer.Facts();
-  for (Alarm& alarm : PrimaryAlarms(signer.state().primaries)) {
-    facts.alarms.push_back(std::move(alarm));
-  }
+  facts.alarms.append_range(PrimaryAlarms(signer.state().primaries));
   const MutexLock lock(&news_mutex_);
   Published& known = published_[log];
   known.facts = std::move(facts);

@@ -2,6 +2,7 @@
 #include "tools/agent/documents/file_alarms.h"
 
 #include "replicator/base/cause.h"
+#include "replicator/base/join.h"
 
 namespace kembar::agent {
 namespace {
@@ -19,10 +20,7 @@ std::vector<std::string> NamesThatFit(const std::vector<std::string>& paths, siz
 }
 
 std::string SomeFilesText(const std::vector<std::string>& paths) {
-  std::string text;
-  for (const std::string& name : NamesThatFit(paths, 200))
-    text += (text.empty() ? "" : ", ") + name;
-  return text;
+  return Join(NamesThatFit(paths, 200), ", ");
 }
 
 }  // namespace

@@ -68,8 +68,7 @@ void AuditFindings::Add(const std::string& source, uint64_t index, int64_t time_
     tables_.insert(tables_.end(), tables.begin(), tables.end());
   if (const Json files = RecordedValue(json, "files"); files.is_object())
     MergeFiles(files, &files_);
-  for (Status& problem : TroublesOf(source, DecodeAuditResult(source, payload)))
-    problems_.push_back(std::move(problem));
+  problems_.append_range(TroublesOf(source, DecodeAuditResult(source, payload)));
 }
 
 void AuditFindings::AddNeverAudited(const std::string& source) {

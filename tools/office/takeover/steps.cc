@@ -44,8 +44,7 @@ void RenewLossesOfRefused(TakeoverJournal* journal) {
   std::erase_if(journal->losses, [](const restore::Loss& one) {
     return one.kind == restore::LossKind::kRefusedParts || one.kind == restore::LossKind::kNotValid;
   });
-  for (restore::Loss& loss : restore::LossesOfRefused(journal->refused))
-    journal->losses.push_back(std::move(loss));
+  journal->losses.append_range(restore::LossesOfRefused(journal->refused));
 }
 
 }  // namespace

@@ -224,8 +224,7 @@ std::vector<CheckResult> CheckCapture(const common::AgentConfig& config, SourceD
   if (Status next = CheckNextStart(database->connection()); !next.ok())
     checks.push_back({Msg("next start").English(), std::move(next)});
   checks.push_back({Msg("other slots").English(), CheckLeftBehind(*facts, place)});
-  for (CheckResult& check : CheckCommits(database->connection(), source))
-    checks.push_back(std::move(check));
+  checks.append_range(CheckCommits(database->connection(), source));
   checks.push_back(CheckStatements(*facts, source, database));
   return checks;
 }
