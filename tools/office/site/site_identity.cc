@@ -3,7 +3,6 @@
 
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_split.h>
-#include <fcntl.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -11,7 +10,6 @@
 
 #include "node/service/config_file.h"
 #include "node/service/data_mount.h"
-#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/escape.h"
