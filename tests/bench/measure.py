@@ -268,7 +268,10 @@ def copy_and_restore(server, args, reads_again):
         with step("updates"):
             for _ in range(args.updates):
                 server.sql("sumber", "UPDATE paket SET status = status + 1", seconds=3600)
-            server.wait_confirmed("kembar", 3600)
+            # Without a later change, the agent takes minutes to confirm the WAL of a vacuum.
+            position = server.wal_position()
+            server.sql("sumber", "UPDATE paket SET status = status + 1 WHERE id = 1")
+            server.wait_confirmed("kembar", 3600, position)
             cluster.wait_level(3600)
         daemons = {"agent": agent, "primary": cluster["tebo"], "mirror": cluster["jambi"]}
         wait_at_rest(daemons.values())

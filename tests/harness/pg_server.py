@@ -255,9 +255,9 @@ class PgServer:
                                      f"WHERE slot_name = '{name}'")
         return dict(zip(columns, rows[0])) if rows else None
 
-    def wait_confirmed(self, slot, seconds=90):
-        """Waits until the reader of the slot has confirmed everything that is committed now."""
-        position = self.wal_position()
+    def wait_confirmed(self, slot, seconds=90, position=None):
+        """Waits until the reader of the slot has confirmed this position, or everything that is committed now."""
+        position = position or self.wal_position()
 
         def confirmed():
             return self.sql("postgres", "SELECT confirmed_flush_lsn >= " f"'{position}' "
