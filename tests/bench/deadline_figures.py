@@ -104,8 +104,10 @@ class Observations:
                 "recovery_point_ahead_of_uploads": len(self.passed_too_early())}
 
     def _truly_passed(self) -> Times:
-        """When each submission and all earlier ones were whole."""
-        return dict(zip(self.receipts, itertools.accumulate((self.whole[one].time for one in self.receipts), max)))
+        """When all submissions were whole, up to the end of each one's second. The recovery point has whole seconds."""
+        whole = itertools.accumulate((self.whole[one].time for one in self.receipts), max)
+        by_second = dict(zip(map(math.ceil, self.receipts.values()), whole))
+        return {one: by_second[math.ceil(receipt)] for one, receipt in self.receipts.items()}
 
     def _passing_samples(self) -> dict[Submission, Sample]:
         """The first sample whose recovery point covers each submission. The last small uploads have none."""

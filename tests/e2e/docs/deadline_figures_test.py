@@ -43,6 +43,11 @@ class DeadlineFigures(unittest.TestCase):
                     "recovery_point_trails_worst_s": 8, "recovery_point_ahead_of_uploads": 0}
         self.assertEqual({key: seen.summary()[key] for key in expected}, expected)
 
+    def test_the_recovery_point_cannot_pass_a_part_of_a_second(self):
+        seen = observed(recovery_point_at_110=99)
+        seen.receipts = {SMALL: 100.2, LARGE: 100.7}
+        self.assertEqual(seen.summary()["recovery_point_trails_worst_s"], 8)
+
     def test_a_recovery_point_that_passes_a_file_in_transit_is_found(self):
         self.assertEqual(observed(recovery_point_at_110=105).passed_too_early(), [LARGE])
 
