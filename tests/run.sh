@@ -110,16 +110,6 @@ list_tests() {
 
 one_of() { (IFS='|'; echo "^($*)\$"); }
 
-# Earlier releases had other names for these folders.
-renamed() {  # subject
-  case $1 in
-    release | */release) echo "${1%release}erasure" ;;
-    room | common/room) echo "${1%room}disk_space" ;;
-    past | common/past) echo "${1%past}history" ;;
-    *) echo "$1" ;;
-  esac
-}
-
 parse_options() {
   local label known subject
   labels=()
@@ -133,7 +123,7 @@ parse_options() {
       nodes) subjects+=(node switching); shift ;;  # these three words stand for several subjects
       pages) subjects+=(http health notify); shift ;;
       setup) subjects+=(site kembarctl deploy docs); shift ;;
-      [a-z]*) subject=${1%/}; subject=${subject#tools/}; subjects+=("$(renamed "${subject%_test}")"); shift ;;
+      [a-z]*) subject=${1%/}; subject=${subject#tools/}; subjects+=("${subject%_test}"); shift ;;
       -L)
         shift
         if [ $# -eq 0 ] || [ "${1#-}" != "$1" ]; then
