@@ -119,8 +119,9 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
       return SpareOutsideLedger({store, log, here.ledger_to}, some);
     };
     using enum ChunkSweep::Cause;
-    if (here.KnowsCommitted()) RETURN_IF_ERROR(SweepMarked(this, {kWeek, wall_us()}, spare));
-    return SweepGivenUp(this, with_uploads_, here, wall_us(), spare);
+    if (here.KnowsCommitted())
+      RETURN_IF_ERROR(SweepMarked(this, {kWeek, wall_us()}, spare).status());
+    return SweepGivenUp(this, with_uploads_, here, wall_us(), spare).status();
   }
   std::set<Digest> Lacks() const {
     std::set<Digest> lacks;
@@ -220,7 +221,7 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
     if (ledger_.index < ledger_index) return {Code::kUnavailable, Msg::Plain("behind")};
     using enum ChunkSweep::Cause;
     if (!again) RETURN_IF_ERROR(NoteUnwanted(this, with_uploads_, some));
-    return SweepThese(this, {again ? kErasureAgain : kErasure}, some);
+    return SweepThese(this, {again ? kErasureAgain : kErasure}, some).status();
   }
 
   // ---- ChunkShelf ----
@@ -250,10 +251,8 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
   Status Erase(const Digest& chunk) override {
     if (chunks.contains(chunk)) on_delete(chunk);
     chunks.erase(chunk);
-    gone_.push_back(chunk);
     return {};
   }
-  std::span<const Digest> gone() const override { return gone_; }
 
   const std::string name;
   // The disk.
@@ -296,7 +295,6 @@ class ErasureSite final : public ErasureHost, public ChunkShelf {
   merkle::Frontier frontier_;
   LedgerPosition ledger_;
   bool changed_ = true;
-  std::vector<Digest> gone_;
   const WithUploads with_uploads_ = [this](const auto& use) { use(uploads); };
 };
 

@@ -83,7 +83,6 @@ class ChunkCollector::Shelf final : public ChunkShelf {
     ASSIGN_OR_RETURN(const auto location, index_.Find(id));
     index_.Change(id, location, std::nullopt);
     changed_ = true;
-    gone_.push_back(chunk);
     // If it was set aside as damaged, nobody will fetch it again.
     checks_.NoteRepaired(log_, std::span(&chunk, 1));
     index_.Add([&](rocksdb::WriteBatch* batch) {
@@ -92,13 +91,10 @@ class ChunkCollector::Shelf final : public ChunkShelf {
     return {};
   }
 
-  std::span<const Digest> gone() const override { return gone_; }
-
  private:
   ChunkIndex& index_;
   ChunkChecks& checks_;
   const std::string& log_;
-  std::vector<Digest> gone_;
   bool changed_ = false;
 };
 
@@ -181,9 +177,10 @@ WithUploads ChunkCollector::UploadsOf(const std::string& log) {
 Status ChunkCollector::CollectGivenUp(const std::string& log, const RecordsHere& here,
                                       int64_t now_us, const BlobStore::KeepNeededFn& keep_needed) {
   Shelf shelf(parts_, log);
-  Status swept = SweepGivenUp(&shelf, UploadsOf(log), here, now_us, keep_needed);
-  if (!shelf.gone().empty()) LogInfo("chunks_given_up log={} chunks={}", log, shelf.gone().size());
-  return swept;
+  ASSIGN_OR_RETURN(const auto gone,
+                   SweepGivenUp(&shelf, UploadsOf(log), here, now_us, keep_needed));
+  if (!gone.empty()) LogInfo("chunks_given_up log={} chunks={}", log, gone.size());
+  return {};
 }
 
 bool ChunkCollector::AwaitsNeeded(const std::string& log) {
@@ -193,23 +190,23 @@ bool ChunkCollector::AwaitsNeeded(const std::string& log) {
 
 Status ChunkCollector::CollectCarried(const std::string& log, int64_t now_us,
                                       const BlobStore::KeepNeededFn& keep_needed) {
-  MutexLock lock(&uploads_mutex_);
-  if (!uploads_[log].TakeCarried()) return {};
-  lock.Unlock();
+  bool has_carried = false;
+  UploadsOf(log)([&](ChunkUploads& uploads) { has_carried = uploads.TakeCarried(); });
+  if (!has_carried) return {};
   Shelf shelf(parts_, log);
-  Status swept = SweepMarked(&shelf, {ChunkSweep::Cause::kNoSpace, now_us}, keep_needed);
-  if (!shelf.gone().empty()) {
-    LogWarning("carried_chunks_gave_way log={} chunks={}", log, shelf.gone().size());
+  const Swept gone = SweepMarked(&shelf, {ChunkSweep::Cause::kNoSpace, now_us}, keep_needed);
+  if (!gone.ok()) {
+    UploadsOf(log)(&ChunkUploads::SweepAgain);
+    return gone.status();
   }
-  lock.Lock();
-  if (!swept.ok()) uploads_[log].SweepAgain();
-  return swept;
+  if (!gone->empty()) LogWarning("carried_chunks_gave_way log={} chunks={}", log, gone->size());
+  return {};
 }
 
 Status ChunkCollector::CollectUnnamed(const std::string& log, int64_t now_us,
                                       const BlobStore::KeepNeededFn& keep_needed) {
   Shelf shelf(parts_, log);
-  return SweepMarked(&shelf, {ChunkSweep::Cause::kWeek, now_us}, keep_needed);
+  return SweepMarked(&shelf, {ChunkSweep::Cause::kWeek, now_us}, keep_needed).status();
 }
 
 Result<std::set<std::string>> ChunkCollector::DeleteErased(const std::string& log,
@@ -218,9 +215,10 @@ Result<std::set<std::string>> ChunkCollector::DeleteErased(const std::string& lo
   using enum ChunkSweep::Cause;
   Shelf shelf(parts_, log);
   if (!again) RETURN_IF_ERROR(NoteUnwanted(&shelf, UploadsOf(log), digests));
-  RETURN_IF_ERROR(SweepThese(&shelf, {again ? kErasureAgain : kErasure}, digests));
+  ASSIGN_OR_RETURN(const auto swept,
+                   SweepThese(&shelf, {again ? kErasureAgain : kErasure}, digests));
   std::set<std::string> gone;
-  for (const Digest& digest : shelf.gone()) gone.insert(ChunkKey({log, digest}));
+  for (const Digest& digest : swept) gone.insert(ChunkKey({log, digest}));
   return gone;
 }
 

@@ -297,17 +297,20 @@ Status BeginWeekOfFound(ChunkShelf* shelf, int64_t now_us) {
   });
 }
 
-Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks) {
-  return ForEachUnneeded(shelf, sweep, chunks, [shelf](const Digest& chunk) {
-    RETURN_IF_ERROR(shelf->Erase(chunk));
-    shelf->SetMark(chunk, std::nullopt);
-    return Status();
-  });
+Swept SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks) {
+  std::vector<Digest> gone;
+  RETURN_IF_ERROR(ForEachUnneeded(shelf, sweep, chunks, [&](const Digest& chunk) {
+    gone.push_back(chunk);
+    Status erased = shelf->Erase(chunk);
+    if (erased.ok()) shelf->SetMark(chunk, std::nullopt);
+    return erased;
+  }));
+  return gone;
 }
 
 // The candidates are collected without a lock, and `spare` may take long. So SweepThese checks each
 // of them again while it is reserved: an upload may have asked for it meanwhile.
-Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare) {
+Swept SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare) {
   std::vector<Digest> due, unnamed;
   RETURN_IF_ERROR(shelf->ForEachMark([&](const Digest& chunk, const ChunkMark& mark) {
     if (sweep.MayGo(chunk, mark)) due.push_back(chunk);
@@ -337,16 +340,16 @@ Status NoteUnwanted(ChunkShelf* shelf, const WithUploads& uploads, std::span<con
   });
 }
 
-Status SweepGivenUp(ChunkShelf* shelf, const WithUploads& uploads, const RecordsHere& here,
-                    int64_t now_us, const SpareChunks& spare) {
+Swept SweepGivenUp(ChunkShelf* shelf, const WithUploads& uploads, const RecordsHere& here,
+                   int64_t now_us, const SpareChunks& spare) {
   ChunkSweep sweep{ChunkSweep::Cause::kGivenUp, now_us};
   uploads([&](ChunkUploads& mine) { sweep.given_up = mine.TakeDue(here, now_us); });
-  if (sweep.given_up.empty()) return {};
-  const size_t gone_before = shelf->gone().size();
-  Status swept = SweepMarked(shelf, sweep, spare);
-  if (swept.ok()) swept = NoteUnwanted(shelf, uploads, shelf->gone().subspan(gone_before));
-  if (!swept.ok()) uploads(&ChunkUploads::SweepAgain);
-  return swept;
+  if (sweep.given_up.empty()) return std::vector<Digest>();
+  Swept gone = SweepMarked(shelf, sweep, spare);
+  const Status noted = gone.ok() ? NoteUnwanted(shelf, uploads, *gone) : gone.status();
+  if (noted.ok()) return gone;
+  uploads(&ChunkUploads::SweepAgain);
+  return noted;
 }
 
 }  // namespace kembar

@@ -83,9 +83,6 @@ class ChunkShelf {
   virtual Result<bool> IsNamed(const Digest& chunk) = 0;  // by the ledger
   virtual void SetMark(const Digest& chunk, const std::optional<ChunkMark>& mark) = 0;
   virtual Status Erase(const Digest& chunk) = 0;
-
-  // What Erase has got so far, also if it was lost before. Anybody may call this.
-  virtual std::span<const Digest> gone() const = 0;
 };
 
 // What a site knows of the records of one log.
@@ -184,18 +181,20 @@ struct ChunkSweep {
 
 // Takes out the chunks that records outside the ledger need (outside_ledger.h). May be empty.
 using SpareChunks = std::function<Status(std::set<Digest>* chunks)>;
+// The chunks that a sweep has deleted, including those that were lost before.
+using Swept = Result<std::vector<Digest>>;
 // For all causes but an erasure. A chunk that is spared waits for another week.
-Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare);
+Swept SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare);
 // Calls its argument with the uploads of the log, while nobody else uses them.
 using WithUploads = std::function<void(const std::function<void(ChunkUploads&)>&)>;
 // ChunkUploads::NoteUnwanted for each of them.
 Status NoteUnwanted(ChunkShelf* shelf, const WithUploads& uploads, std::span<const Digest> chunks);
 // Deletes the chunks of the Abandons that are due. After a failure, these are due again.
-Status SweepGivenUp(ChunkShelf* shelf, const WithUploads& uploads, const RecordsHere& here,
-                    int64_t now_us, const SpareChunks& spare);
+Swept SweepGivenUp(ChunkShelf* shelf, const WithUploads& uploads, const RecordsHere& here,
+                   int64_t now_us, const SpareChunks& spare);
 // Begins the week of the found chunks that the ledger does not name. HasAllRecords must hold.
 Status BeginWeekOfFound(ChunkShelf* shelf, int64_t now_us);
 // For an erasure. Its coordinator has spared what records outside the ledger need.
-Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks);
+Swept SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks);
 
 }  // namespace kembar
