@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "replicator/base/config_text.h"
 #include "tools/office/propose/preview.h"
 
 namespace kembar::propose {

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "replicator/base/config_text.h"
 #include "tools/office/propose/proposal_text.h"
 
 namespace kembar::propose {

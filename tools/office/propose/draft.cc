@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/office/propose/proposal_text.h"

@@ -7,6 +7,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/accounts.h"
 #include "replicator/schema/code_columns.h"

@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/base/config_text.h"
 #include "tools/office/propose/file_tables.h"
 #include "tools/office/propose/propose.h"
 

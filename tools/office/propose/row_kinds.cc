@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/service/config_file.h"
+#include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "tools/office/propose/proposal_text.h"
 

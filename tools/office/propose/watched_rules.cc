@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "replicator/base/config_text.h"
 #include "replicator/schema/percent.h"
 #include "tools/office/propose/proposal_text.h"
 

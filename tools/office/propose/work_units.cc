@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "replicator/base/config_text.h"
 #include "tools/office/propose/draft.h"
 #include "tools/office/propose/proposal_text.h"
 

@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <fstream>
-#include <optional>
 #include <sstream>
 
 #include "node/service/awaiting.h"
@@ -121,8 +120,7 @@ std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster) {
     for (const auto& file : places.files) logs.push_back({file, parsed(TailOfLogFile(file))});
     return Status();
   };
-  const std::optional<SystemUser> user = FindUser("postgres");
-  if (!user || !AsUser(*user, read_files).ok())
+  if (!AsPostgresUser(read_files).ok())
     return {{cluster.startup_log.empty() ? cluster.data_dir : cluster.startup_log}};
   // A start may fail before any file is opened.
   if (!cluster.service.empty() && (places.in_journal || postmaster.empty())) {
