@@ -27,6 +27,7 @@ FILE_BYTES = 8_000
 NODE_LIMIT_MIB = 300
 STANDSTILL_LIMIT_S = 10
 PATIENCE_S = 9
+AGENT_RESTS_S = 12  # it gives free memory back every 3 seconds
 SITES = {"tebo": "primary", "jambi": "mirror"}
 # A bidder joins a package, and a row two levels below another package changes.
 TRANSACTION = r"""\set package random(1, {packages})
@@ -68,6 +69,11 @@ class LargeOffice:
     def _read(self) -> dict[str, int]:
         return {site: bytes_read(self._office.cluster[site].process.pid) for site in SITES}
 
+    def _agent_memory(self, phase: str) -> Row:
+        agent = self._office.agent
+        return row(f"memory of the agent after the sync of {phase}", "MiB", memory_of(agent, "VmRSS"), "its peak",
+                   memory_of(agent))
+
     def initial_sync(self) -> list[Row]:
         """The files come after the rows, so each package lacks its documents meanwhile, as on a slow link."""
         office = self._office
@@ -83,6 +89,9 @@ class LargeOffice:
         rows = [row("initial sync of rows", "CPU s", cpu_s, "pg_dump, pg_restore and ANALYZE",
                     self._dump_s + self._restore["cpu_s"])]
         of_rows = self._read()
+        if "initial-sync" in self._args.only:
+            time.sleep(min(self._args.rest, AGENT_RESTS_S))
+            rows.append(self._agent_memory("rows"))
         office.agent.terminate(LONGEST_S)
         office.capture_all()
         office.wait_idle()
@@ -91,6 +100,7 @@ class LargeOffice:
             time.sleep(self._args.rest)
             rows += [row(f"memory of the {role} after the sync", "MiB", memory_of(office.cluster[site], "VmRSS"),
                          "the limit", NODE_LIMIT_MIB) for site, role in SITES.items()]
+            rows.append(self._agent_memory("files"))
         office.agent.terminate(LONGEST_S)
         self._note_peaks()
         for site in SITES:  # a start writes all that the node holds into its tables

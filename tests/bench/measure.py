@@ -200,6 +200,7 @@ TABLE = """CREATE TABLE paket (id bigint PRIMARY KEY, nama text, pagu numeric(15
 INSERT INTO paket SELECT i, 'Pengadaan peralatan kantor ' || md5(i::text), i % 1000000 + 0.25,
   '2019-07-08 00:00+07'::timestamptz + i * interval '1 second', 0 FROM generate_series(1, {}) AS i;
 VACUUM ANALYZE paket;"""
+ONE_CHANGE = "UPDATE paket SET status = status + 1 WHERE id = 1"
 
 
 def timed(*command):
@@ -268,10 +269,7 @@ def copy_and_restore(server, args, reads_again):
         with step("updates"):
             for _ in range(args.updates):
                 server.sql("sumber", "UPDATE paket SET status = status + 1", seconds=3600)
-            # Without a later change, the agent takes minutes to confirm the WAL of a vacuum.
-            position = server.wal_position()
-            server.sql("sumber", "UPDATE paket SET status = status + 1 WHERE id = 1")
-            server.wait_confirmed("kembar", 3600, position)
+            server.wait_confirmed("kembar", 3600, ("sumber", ONE_CHANGE))
             cluster.wait_level(3600)
         daemons = {"agent": agent, "primary": cluster["tebo"], "mirror": cluster["jambi"]}
         wait_at_rest(daemons.values())
@@ -358,7 +356,7 @@ class Site:
                                            f'[documents]\nname = "epns"\ndir = "{self.uploads}"\nsettle_ms = 200\n')
         self.agent.start("--accept-new-database")
         wait_for("the first copy", lambda: self.agent.labelled("kembar_agent_state", state="streaming"), 3600)
-        self.server.wait_confirmed("kembar", 3600)
+        self.server.wait_confirmed("kembar", 3600, ("epns", ONE_CHANGE))
         wait_for("the documents", lambda: self.agent.metric("kembar_agent_documents_lag_seconds") < 5, 3600)
 
     def follow(self, cluster):

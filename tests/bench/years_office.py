@@ -161,12 +161,8 @@ class Office:
         self.wait_idle()
 
     def wait_streamed(self) -> None:
-        self.server.sql("epns", "UPDATE paket SET pagu = pagu + 1 WHERE id = 1")
-        end = self.server.wal_position()
-        self.server.sql("epns", "UPDATE paket SET pagu = pagu + 1 WHERE id = 1")
-        wait_for("the log to have all rows", lambda: self.server.sql(
-            "postgres", f"SELECT bool_and(confirmed_flush_lsn >= '{end}') FROM pg_replication_slots") == "t",
-            LONGEST_S, POLL_S)
+        slot = self.server.sql("postgres", "SELECT slot_name FROM pg_replication_slots WHERE NOT temporary")
+        self.server.wait_confirmed(slot, LONGEST_S, ("epns", "UPDATE paket SET pagu = pagu + 1 WHERE id = 1"), POLL_S)
 
     # -- operations
 

@@ -22,7 +22,7 @@ import subprocess
 import tempfile
 
 import pg_checksum
-from cluster import PATIENCE, Awaited, die_with_parent, free_port, tail_of, wait_for
+from cluster import PATIENCE, POLL_S, Awaited, die_with_parent, free_port, tail_of, wait_for
 
 SETTINGS = {
     "listen_addresses": "127.0.0.1", "fsync": "on", "synchronous_commit": "on",
@@ -255,16 +255,19 @@ class PgServer:
                                      f"WHERE slot_name = '{name}'")
         return dict(zip(columns, rows[0])) if rows else None
 
-    def wait_confirmed(self, slot, seconds=90, position=None):
-        """Waits until the reader of the slot has confirmed this position, or everything that is committed now."""
-        position = position or self.wal_position()
+    def wait_confirmed(self, slot, seconds=90, later_change=(), poll_s=POLL_S):
+        """Waits until the reader of the slot has confirmed everything that is committed now. An idle agent takes minutes
+        to confirm the WAL of a vacuum. `later_change`, a database and a statement, shortens that."""
+        position = self.wal_position()
+        if later_change:
+            self.sql(*later_change)
 
         def confirmed():
             return self.sql("postgres", "SELECT confirmed_flush_lsn >= " f"'{position}' "
                             f"FROM pg_replication_slots WHERE slot_name = '{slot}'") == "t"
 
         try:
-            wait_for(f"slot {slot} of {self.name} to be confirmed up to {position}", confirmed, seconds)
+            wait_for(f"slot {slot} of {self.name} to be confirmed up to {position}", confirmed, seconds, poll_s)
         except Awaited as late:
             raise Awaited(f"{late}; the slot: {self.slot(slot)}") from None
 

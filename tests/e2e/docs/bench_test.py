@@ -157,7 +157,7 @@ class Bench(ClusterTest):
         for what in ("initial sync of rows", "read by the mirror in the sync of rows", "a restart until counted",
                      "package list", "package find", "the page's first list", "steady capture", "cold takeover",
                      "warm takeover", "peak memory of the mirror", "memory of the mirror after the sync",
-                     "longest standstill of the recovery point"):
+                     "longest standstill of the recovery point", "memory of the agent after the sync of rows"):
             row = rows[what]
             self.assertLess(0, row["ratio"], row)
             self.assertAlmostEqual(row["ratio"], row["value"] / row["base"], delta=0.01 + row["ratio"] / 50)
