@@ -22,6 +22,14 @@ std::string TypeOfColumn(const TableShape& table, const std::string& column) {
   return found == table.columns.end() ? "" : found->type;
 }
 
+// The first copy writes its rows ahead of its record. Null: the log does not say.
+const TableShape* TableThatWrote(const capture::SchemaHistory& history, const TableName& name,
+                                 uint64_t row_index) {
+  if (const TableShape* const before = history.ShapeAt(name, row_index)) return before;
+  const capture::TableRecord* const copy = history.NextEnd(name, row_index);
+  return copy != nullptr && copy->shape ? &*copy->shape : nullptr;
+}
+
 template <class Map>
 const std::string* FindName(const Map& names, const std::string& column) {
   const auto found = names.find(column);
@@ -222,9 +230,11 @@ Result<FittedRow> RowFitter::Fit(const history::Version& version, uint64_t until
   if (path == nullptr) return FittedRow{.logged = std::move(logged)};
   FittedRow fitted = path->Apply(std::move(logged));
   RETURN_IF_ERROR(TakeGiven(&fitted));
-  // Another server may have written floating-point numbers with other digits.
-  if (IsOneTable(path->first(), path->today()) || !floats_->Concerns(path->today().name))
-    return fitted;
+  if (!floats_->Concerns(path->today().name)) return fitted;
+  // Another server may have written floating-point numbers with other digits. The path may begin
+  // later than the row, at a copy that has found it gone and has kept its version.
+  const TableShape* const source = TableThatWrote(lineage_->history(), table, version.index);
+  if (source != nullptr && IsOneTable(*source, path->today())) return fitted;
   history::Version anew{.item = RowPrefix(path->today().name) + ParseItem(version.item).key,
                         .payload = PayloadOf(fitted.row)};
   RETURN_IF_ERROR(floats_->Rewrite({&anew, 1}));
