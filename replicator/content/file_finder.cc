@@ -299,6 +299,7 @@ Result<std::vector<AbsentFile>> FileFinder::AbsentFiles() {
   const auto lacks = [this](NameId id) {
     return !std::ranges::binary_search(all_documents_, id, {}, &Found::id);
   };
+  std::vector<Listed> rows_of_files;  // read together, because an initial sync lacks all files
   for (const Step& step : all_steps_) {
     if (step.kind == Step::kFolder) {
       ASSIGN_OR_RETURN(
@@ -308,11 +309,17 @@ Result<std::vector<AbsentFile>> FileFinder::AbsentFiles() {
         if (index == 0) absent.push_back({item, step.record});
       }
     } else if (step.kind == Step::kFile && lacks(step.target)) {
-      ASSIGN_OR_RETURN(const Record record, ReadRecord(store_, log_, step.record));
-      ASSIGN_OR_RETURN(const Attachment row, DecodeAttachment(record.payload));
-      absent.push_back({row.document.value_or(""), step.record});
+      rows_of_files.push_back({step.record});
     }
   }
+  Status decoded;
+  const auto add = [&](size_t position, const std::string_view* payload) {
+    const Result<Attachment> row = DecodeAttachment(payload != nullptr ? *payload : "");
+    if (row.ok()) absent.push_back({row->document.value_or(""), rows_of_files[position].record});
+    if (!row.ok()) decoded = row.status();
+  };
+  RETURN_IF_ERROR(ReadPayloads(&rows_of_files, add));
+  RETURN_IF_ERROR(decoded);
   if (has_paths) {
     const ItemRange rows{
         .package = kNoPackage, .item_prefix = kRowPrefix, .as_of = as_of_, .living = true};
