@@ -190,10 +190,14 @@ class OldOffice(OfficeTest):
 
     def wait_warm_copies(self):
         """The application must be stopped."""
-        rows, files = row_sums(self.tebo, self.application.psql, DATABASE), file_sums(self.tebo, UPLOADS)
+        def warm():
+            return row_sums(self.jambi, "psql", WARM_DATABASE) + file_sums(self.jambi, WARM_DIRECTORY)
+
+        wanted = row_sums(self.tebo, self.application.psql, DATABASE) + file_sums(self.tebo, UPLOADS)
         self.wait_new_recovery_point()
-        self.wait_or_show_status("the warm copies to equal the office", lambda: (
-            row_sums(self.jambi, "psql", WARM_DATABASE), file_sums(self.jambi, WARM_DIRECTORY)) == (rows, files))
+        with contextlib.suppress(Awaited):  # the next line shows what differs
+            wait_for("the warm copies to equal the office", lambda: warm() == wanted, 180, poll_s=2)
+        self.assertEqual(warm(), wanted, self.jambi.try_shell("kembarctl status").out)
 
     def answers(self):
         said = {}

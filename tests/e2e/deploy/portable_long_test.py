@@ -72,9 +72,17 @@ class PortableTest(unittest.TestCase):
         waiting = tebo.start_init()
         wait_for("tebo to wait for jambi", lambda: tebo.try_shell(f": </dev/tcp/{ADDRESSES['tebo']}/7401").code == 0)
         joining = jambi.start_init("--join", f"{ADDRESSES['tebo']}:7401")
+
+        def is_configured(machine):
+            if machine.try_shell("test -f /etc/kembar/kembard.toml").code == 0:
+                return True
+            for init in (joining, waiting):
+                if init.poll():
+                    self.fail(init.communicate()[0])
+            return False
+
         for machine in (jambi, tebo):
-            wait_for(f"{machine.name} to be configured",
-                     lambda machine=machine: machine.try_shell("test -f /etc/kembar/kembard.toml").code == 0, 60)
+            wait_for(f"{machine.name} to be configured", lambda machine=machine: is_configured(machine), 60)
             machine.start_kembard()
         for init in (joining, waiting):
             told = init.communicate(timeout=120)[0]
