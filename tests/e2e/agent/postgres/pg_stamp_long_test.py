@@ -67,6 +67,7 @@ class Stamp(RoutineCase):
         super().setUp()
         self.open_office(TABLES, "canary_every_s = 0", programs=self.programs(), log_statement="all", autovacuum="off")
         self.log = Path(self.server.log_path)
+        self.cluster.accept_lack("no-documents")
         self.pass_moment()
 
     def dump(self):

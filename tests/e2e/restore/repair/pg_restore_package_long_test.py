@@ -143,7 +143,7 @@ class Taken(DeletedPackage):
         self.sql("INSERT INTO catatan VALUES (2, 2, 'BA-1')")
         before = self.state()
         for words in ([], ["--keep-newer"], ["--overwrite"]):
-            self.assert_one_line_error(self.run_restore(*words), "BA-1")
+            self.assert_one_line_error(self.run_restore(*words), "BA-1", notes="The tables are in use.")
         self.assertEqual(self.state(), before)
 
 
